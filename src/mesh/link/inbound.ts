@@ -17,10 +17,11 @@ const MAX_DECOMPRESSED_AHEAD = 3
 export const MAX_MESSAGES_PER_SECOND = 200_000
 const MAX_BYTES_PER_SECOND = 128 * 1024 * 1024
 /**
- * While more than this waits, the frames that have arrived are searched for messages that overtake. As much is then
- * delivered in order before the next search, so that steady Raft traffic cannot starve the rest.
+ * The frames that have arrived are searched for messages that overtake while more than this waits, or once one of them has
+ * waited for `SEARCH_AFTER_MS`. The bytes alone would not do, since an overloaded hub takes seconds for so much of each link.
  */
-export const SEARCH_EVERY_BYTES = 16 * 1024
+export const SEARCH_ABOVE_BYTES = 16 * 1024
+export const SEARCH_AFTER_MS = 100
 /**
  * A server that loads, or that inherits a keeper's rights, can take many seconds to merge the deltas that have arrived.
  * If Raft's messages waited behind them, the group could lose its majority, and a late pong would hold back this
@@ -40,6 +41,7 @@ const OVERTAKING_TYPES: ReadonlySet<number> = new Set([
 
 interface InboundFrame {
   readonly bytes: Uint8Array
+  readonly arrivedMs: number
   readonly compressed: boolean
   decompressing: boolean
   /** The uncompressed body, once it is available. */
@@ -57,9 +59,14 @@ export class Inbound implements SlicedTask {
   /** How many of the first frames have already been searched for messages that overtake. */
   private searchedFrames = 0
   private framesToSearch = 0
+  /**
+   * As much is delivered in order before the next search as has overtaken, up to `SEARCH_ABOVE_BYTES`, so that steady Raft
+   * traffic cannot starve the rest.
+   */
   private bytesUntilSearch = 0
-  private messages: Uint8Array[] = []
-  private nextMessage = 0
+  /** The messages that are left of the open frame, and those that a search has found. Both are reversed, so the next one is last. */
+  private inOrder: Uint8Array[] = []
+  private overtaking: Uint8Array[] = []
   paused = false
   private stopped = false
   private rateTimer: Timer | undefined
@@ -89,16 +96,24 @@ export class Inbound implements SlicedTask {
     if (this.stopped) return
     this.counters.framesIn += 1
     this.counters.bytesIn += bytes.length
+    const arrivedMs = this.environment.clock.monotonicMs()
     let compressed: boolean
     try {
       compressed = isCompressedFrame(bytes)
     } catch (error) {
       // Queue the fault, so that the valid frames before it are delivered first.
-      this.enqueue({ bytes, compressed: false, decompressing: false, body: undefined, fault: error })
+      this.enqueue({
+        bytes,
+        arrivedMs,
+        compressed: false,
+        decompressing: false,
+        body: undefined,
+        fault: error,
+      })
       return
     }
     const body = compressed ? undefined : bytes.subarray(1)
-    this.enqueue({ bytes, compressed, decompressing: false, body, fault: undefined })
+    this.enqueue({ bytes, arrivedMs, compressed, decompressing: false, body, fault: undefined })
   }
 
   /** Nothing more will arrive; `done` is called once what has arrived is delivered, unless stopped before. */
@@ -113,23 +128,40 @@ export class Inbound implements SlicedTask {
     this.onDelivered = undefined
     this.rateTimer?.cancel()
     this.frames = []
-    this.messages = []
+    this.inOrder = []
+    this.overtaking = []
   }
 
   workUntil(untilMs: number): boolean {
     const { clock } = this.environment
+    let nowMs = clock.monotonicMs()
     while (!this.stopped && this.rateTimer === undefined) {
-      if (this.nextMessage === this.messages.length && !this.searchNextFrame() && !this.openNextFrame())
-        return false
-      if (this.stopped) return false
-      // A frame may have no message that overtakes, or no other.
-      if (this.messages.length > 0) {
-        if (this.waitForRate(clock.monotonicMs())) return false
-        this.deliver(this.messages[this.nextMessage++]!)
-      }
-      if (clock.monotonicMs() >= untilMs) return !this.stopped
+      if (!this.step(nowMs)) return false
+      nowMs = clock.monotonicMs()
+      if (nowMs >= untilMs) return !this.stopped
     }
     return false
+  }
+
+  /** Delivers a message, or searches or opens a frame. False when there is nothing to do for now. */
+  private step(nowMs: number): boolean {
+    if (this.overtaking.length > 0) return this.deliverNext(this.overtaking, nowMs)
+    if (this.framesToSearch > 0) this.searchNextFrame()
+    else if (this.isSearchDue(nowMs)) this.beginSearch()
+    else if (this.inOrder.length > 0) return this.deliverNext(this.inOrder, nowMs)
+    else return this.openNextFrame()
+    return true
+  }
+
+  private deliverNext(messages: Uint8Array[], nowMs: number): boolean {
+    if (this.waitForRate(nowMs)) return false
+    const message = messages.pop()!
+    this.bytesUntilSearch =
+      messages === this.overtaking
+        ? Math.min(SEARCH_ABOVE_BYTES, this.bytesUntilSearch + message.length)
+        : Math.max(0, this.bytesUntilSearch - message.length)
+    this.deliver(message)
+    return true
   }
 
   private enqueue(frame: InboundFrame): void {
@@ -140,28 +172,39 @@ export class Inbound implements SlicedTask {
     this.turns.request(this)
   }
 
-  /** During a backlog, takes the messages that overtake from the next frame. False when there is no frame to search. */
-  private searchNextFrame(): boolean {
-    if (this.bytesUntilSearch === 0 && this.frameBytes > SEARCH_EVERY_BYTES) {
-      this.bytesUntilSearch = SEARCH_EVERY_BYTES
-      this.framesToSearch = this.frames.length - this.searchedFrames
+  private isSearchDue(nowMs: number): boolean {
+    const oldest = this.frames[this.searchedFrames]
+    if (!oldest || oldest.fault !== undefined || this.bytesUntilSearch > 0) return false
+    return this.frameBytes > SEARCH_ABOVE_BYTES || nowMs - oldest.arrivedMs >= SEARCH_AFTER_MS
+  }
+
+  /** The rest of the open frame comes first, because the messages that overtake keep their order among themselves. */
+  private beginSearch(): void {
+    try {
+      this.overtaking = this.inOrder.filter(overtakes)
+    } catch {
+      // Nothing overtakes a damaged message, whose fault is reported in its turn.
+      this.bytesUntilSearch = Number.POSITIVE_INFINITY
+      return
     }
-    if (this.framesToSearch === 0) return false
+    if (this.overtaking.length > 0) this.inOrder = this.inOrder.filter((each) => !overtakes(each))
+    this.framesToSearch = this.frames.length - this.searchedFrames
+  }
+
+  /** Takes the messages that overtake from the next frame of a search. */
+  private searchNextFrame(): void {
     const frame = this.frames[this.searchedFrames]!
     try {
       if (frame.fault !== undefined) throw frame.fault
       // Control frames are never compressed.
-      this.messages = frame.compressed ? [] : splitBody(frame.body!).filter(overtakes)
+      if (!frame.compressed) this.overtaking = splitBody(frame.body!).filter(overtakes).reverse()
+      this.searchedFrames += 1
+      this.framesToSearch -= 1
     } catch (error) {
       // The fault is reported in its turn, after the valid frames before it.
       frame.fault = error
       this.framesToSearch = 0
-      return false
     }
-    this.nextMessage = 0
-    this.searchedFrames += 1
-    this.framesToSearch -= 1
-    return true
   }
 
   /** Splits the first frame when it is ready. False when there is none (yet), or it was bad. */
@@ -178,17 +221,11 @@ export class Inbound implements SlicedTask {
     const isSearched = this.searchedFrames > 0
     if (isSearched) this.searchedFrames -= 1
     try {
-      this.messages = splitBody(frame.body)
-      if (isSearched && !frame.compressed) this.messages = this.messages.filter((each) => !overtakes(each))
-      this.nextMessage = 0
+      this.inOrder = splitBody(frame.body).reverse()
+      if (isSearched && !frame.compressed) this.inOrder = this.inOrder.filter((each) => !overtakes(each))
     } catch (error) {
       return this.fault(error)
     }
-    // The messages that have overtaken do not count, or their spent frames would pile up.
-    const leftBytes = frame.compressed
-      ? frame.bytes.length
-      : this.messages.reduce((sum, { length }) => sum + length, 0)
-    this.bytesUntilSearch = Math.max(0, this.bytesUntilSearch - leftBytes)
     this.decompressAhead()
     this.adjustFlow()
     return true

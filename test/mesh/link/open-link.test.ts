@@ -10,7 +10,8 @@ import { FrameCompression } from '../../../src/mesh/link/frame-compression.js'
 import {
   MAX_INBOUND_BYTES,
   MAX_MESSAGES_PER_SECOND,
-  SEARCH_EVERY_BYTES,
+  SEARCH_ABOVE_BYTES,
+  SEARCH_AFTER_MS,
 } from '../../../src/mesh/link/inbound.js'
 import {
   type InboundMessage,
@@ -253,7 +254,7 @@ t.test('Raft messages reach a peer at once, however far it lags with merging', a
 t.test('other messages of a frame keep their place, and nothing overtakes a damaged frame', async (t) => {
   const { world, near, far } = ends()
   far.channel.pause()
-  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
+  near.channel.send(encodeFrame([numbered(1, SEARCH_ABOVE_BYTES)]))
   near.channel.send(encodeFrame([numbered(2), ofRaft(3), numbered(4)]))
   near.channel.send(Uint8Array.of(0, 9, 1))
   near.channel.send(encodeFrame([ofRaft(5)]))
@@ -268,7 +269,7 @@ t.test('the positions that a save waits for overtake a backlog, with their parts
   const { world, near, far } = ends()
   const part = (number: number) => encodeMessage([MessageType.positions, number])
   far.channel.pause()
-  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
+  near.channel.send(encodeFrame([numbered(1, SEARCH_ABOVE_BYTES)]))
   near.channel.send(encodeFrame([numbered(2), part(3)]))
   near.channel.send(encodeFrame([part(4)]))
   await world.pass(10)
@@ -280,13 +281,53 @@ t.test('the positions that a save waits for overtake a backlog, with their parts
 t.test('signs of life overtake a backlog, so that an overloaded server takes nobody for dead', async (t) => {
   const { world, near, far } = ends()
   far.channel.pause()
-  near.channel.send(encodeFrame([numbered(1, SEARCH_EVERY_BYTES)]))
+  near.channel.send(encodeFrame([numbered(1, SEARCH_ABOVE_BYTES)]))
   near.channel.send(encodeFrame([encodeMessage([MessageType.heartbeat, 2])]))
   near.channel.send(encodeFrame([encodeMessage([MessageType.verdicts, 3])]))
   await world.pass(10)
   far.channel.resume()
   await world.pass(10)
   t.same(numbers(far), [2, 3, 1])
+})
+
+t.test('they also overtake a small backlog that takes long, in the middle of a frame', async (t) => {
+  const { world, near, far } = ends()
+  const heartbeat = (number: number) => encodeMessage([MessageType.heartbeat, number])
+  const deltas = Array.from({ length: 200 }, (_, number) => numbered(number))
+  lag(world, far)
+  near.channel.send(encodeFrame([...deltas, heartbeat(1_000)]))
+  for (const number of [1_001, 1_002]) {
+    near.channel.send(encodeFrame([heartbeat(number)]))
+    await world.pass(3 * SEARCH_AFTER_MS)
+    t.equal(
+      numbers(far)
+        .filter((each) => each >= 1_000)
+        .at(-1),
+      number,
+    )
+  }
+  t.ok(far.received.length < deltas.length, 'it still lags')
+  await world.pass(10_000)
+  const inOrder = Array.from(deltas.keys())
+  t.same(
+    numbers(far).filter((number) => number < 1_000),
+    inOrder,
+  )
+  t.same(
+    numbers(far).filter((number) => number >= 1_000),
+    [1_000, 1_001, 1_002],
+  )
+})
+
+t.test('nothing overtakes a damaged message of the open frame', async (t) => {
+  const { world, near, far } = ends()
+  const deltas = Array.from({ length: 50 }, (_, number) => numbered(number))
+  lag(world, far)
+  near.channel.send(encodeFrame([...deltas, Uint8Array.of(1)]))
+  near.channel.send(encodeFrame([ofRaft(1_000)]))
+  await world.pass(10_000)
+  t.same(numbers(far), Array.from(deltas.keys()))
+  t.match(far.downs, [{ reason: /protocol broken/ }])
 })
 
 t.test('bulk waits for the pongs of a peer, except at a stop', async (t) => {
