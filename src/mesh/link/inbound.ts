@@ -60,10 +60,13 @@ export class Inbound implements SlicedTask {
   private searchedFrames = 0
   private framesToSearch = 0
   /**
-   * As much is delivered in order before the next search as has overtaken, up to `SEARCH_ABOVE_BYTES`, so that steady Raft
-   * traffic cannot starve the rest.
+   * Steady Raft traffic must not starve the rest. Before the next search, as much is therefore delivered in order as has
+   * overtaken, up to `SEARCH_ABOVE_BYTES`, unless that takes longer than `SEARCH_AFTER_MS`.
    */
-  private bytesUntilSearch = 0
+  private owedBytes = 0
+  private inOrderSinceMs: number | undefined
+  /** Nothing overtakes a damaged message of the open frame, whose fault is reported in its turn. */
+  private isOpenFrameDamaged = false
   /** The messages that are left of the open frame, and those that a search has found. Both are reversed, so the next one is last. */
   private inOrder: Uint8Array[] = []
   private overtaking: Uint8Array[] = []
@@ -156,10 +159,14 @@ export class Inbound implements SlicedTask {
   private deliverNext(messages: Uint8Array[], nowMs: number): boolean {
     if (this.waitForRate(nowMs)) return false
     const message = messages.pop()!
-    this.bytesUntilSearch =
-      messages === this.overtaking
-        ? Math.min(SEARCH_ABOVE_BYTES, this.bytesUntilSearch + message.length)
-        : Math.max(0, this.bytesUntilSearch - message.length)
+    if (messages === this.overtaking) {
+      this.owedBytes = Math.min(SEARCH_ABOVE_BYTES, this.owedBytes + message.length)
+      this.inOrderSinceMs = undefined
+    } else {
+      this.inOrderSinceMs ??= nowMs
+      const isTimeUp = nowMs - this.inOrderSinceMs >= SEARCH_AFTER_MS
+      this.owedBytes = isTimeUp ? 0 : Math.max(0, this.owedBytes - message.length)
+    }
     this.deliver(message)
     return true
   }
@@ -174,7 +181,7 @@ export class Inbound implements SlicedTask {
 
   private isSearchDue(nowMs: number): boolean {
     const oldest = this.frames[this.searchedFrames]
-    if (!oldest || oldest.fault !== undefined || this.bytesUntilSearch > 0) return false
+    if (!oldest || oldest.fault !== undefined || this.owedBytes > 0 || this.isOpenFrameDamaged) return false
     return this.frameBytes > SEARCH_ABOVE_BYTES || nowMs - oldest.arrivedMs >= SEARCH_AFTER_MS
   }
 
@@ -183,8 +190,7 @@ export class Inbound implements SlicedTask {
     try {
       this.overtaking = this.inOrder.filter(overtakes)
     } catch {
-      // Nothing overtakes a damaged message, whose fault is reported in its turn.
-      this.bytesUntilSearch = Number.POSITIVE_INFINITY
+      this.isOpenFrameDamaged = true
       return
     }
     if (this.overtaking.length > 0) this.inOrder = this.inOrder.filter((each) => !overtakes(each))

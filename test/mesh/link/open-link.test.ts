@@ -319,6 +319,20 @@ t.test('they also overtake a small backlog that takes long, in the middle of a f
   )
 })
 
+t.test('a large Raft message does not hold back the heartbeat after it', async (t) => {
+  const { world, near, far } = ends()
+  lag(world, far)
+  near.channel.send(encodeFrame(Array.from({ length: 500 }, (_, number) => numbered(number))))
+  near.channel.send(encodeFrame([encodeMessage([MessageType.raft, 1_000, 'x'.repeat(SEARCH_ABOVE_BYTES)])]))
+  await world.pass(SEARCH_AFTER_MS)
+  near.channel.send(encodeFrame([encodeMessage([MessageType.heartbeat, 1_001])]))
+  await world.pass(3 * SEARCH_AFTER_MS)
+  t.same(
+    numbers(far).filter((number) => number >= 1_000),
+    [1_000, 1_001],
+  )
+})
+
 t.test('nothing overtakes a damaged message of the open frame', async (t) => {
   const { world, near, far } = ends()
   const deltas = Array.from({ length: 50 }, (_, number) => numbered(number))
