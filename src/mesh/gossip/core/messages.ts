@@ -251,6 +251,7 @@ export function rowsToTuple<Row extends ReplicaRow>(
 export function rowsFromTuple<Row extends ReplicaRow>(
   value: WireValue | undefined,
   format: RowFormat<Row>,
+  maxRows = MAX_REPLICAS,
 ): PartitionRows<Row>[] {
   const seen = new Set<string>()
   return expectArray(value, MAX_PARTITIONS, 'partitions').map((entry) => {
@@ -258,7 +259,7 @@ export function rowsFromTuple<Row extends ReplicaRow>(
     const partition = expectString(fields[0], MAX_PARTITION_LENGTH, 'partition.name')
     if (seen.has(partition)) throw new FrameError(`partition ${partition} named twice`)
     seen.add(partition)
-    const rows = expectArray(fields[1], MAX_REPLICAS, 'partition.rows').map((row) => {
+    const rows = expectArray(fields[1], maxRows, 'partition.rows').map((row) => {
       const parts = expectTuple(row, 3, 'row')
       return format.fromWire(
         expectReplica(parts[0], 'row.replica'),

@@ -1,12 +1,19 @@
 import { encodeMessage } from '../../../base/codec/encode.js'
 import { expectInteger, expectString, expectTuple, expectUint } from '../../../base/codec/expect.js'
 import { MessageType } from '../../../base/codec/message-type.js'
-import type { WireTuple } from '../../../base/codec/wire-value.js'
+import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES, type WireTuple } from '../../../base/codec/wire-value.js'
 import { serverOfReplica } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { Acknowledgements } from './acknowledgements.js'
-import { acknowledgeToTuple, DIGEST_ROW, expectReplica, rowsFromTuple, rowsToTuple } from './messages.js'
+import {
+  acknowledgeToTuple,
+  DIGEST_ROW,
+  expectReplica,
+  MAX_DIGEST_ROWS,
+  rowsFromTuple,
+  rowsToTuple,
+} from './messages.js'
 import type { Contact, PeerLink } from './peer.js'
 import type { ReplicatorPorts } from './ports.js'
 import { vectorSum } from './vector-sums.js'
@@ -124,16 +131,18 @@ export class PeerQueries {
       .replicas()
       .filter(({ replica }) => !isEqual || serverOfReplica(replica) === server)
       .map(({ horizon, known, replica }) => ({ replica, sequence: known, horizon }))
-    link.sendControl(
-      encodeMessage([MessageType.report, nonce, rowsToTuple([{ partition: name, rows }], DIGEST_ROW)]),
-    )
+    // A report stays in one message, because a part of it would pass for the whole vector.
+    const partitions = rowsToTuple([{ partition: name, rows }], DIGEST_ROW)
+    const report = encodeMessage([MessageType.report, nonce, partitions], MAX_PARTED_BYTES)
+    if (report.length > MAX_MESSAGE_BYTES) link.sendBulk(report)
+    else link.sendControl(report)
   }
 
   /** @throws FrameError */
   onReport({ server }: Contact, tuple: WireTuple): void {
     const fields = expectTuple(tuple, 3, 'report')
     if (fields[1] !== this.nonce) return
-    const partitions = rowsFromTuple(fields[2], DIGEST_ROW)
+    const partitions = rowsFromTuple(fields[2], DIGEST_ROW, MAX_DIGEST_ROWS)
     for (const { partition: name, rows } of partitions) {
       const own = this.ports.partitions.get(name)?.ownReplica
       const row = rows.find(({ replica }) => replica === own?.replica)

@@ -7,7 +7,7 @@ import {
   expectUint,
 } from '../../../base/codec/expect.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import type { WireTuple, WireValue } from '../../../base/codec/wire-value.js'
+import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId, MAX_SERVER_ID_LENGTH, type ReplicaId } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
@@ -137,7 +137,7 @@ export function encodeRetirement({ atMs, before, by, last, phase, portions }: Re
       ...(phase === 'over' ? [] : [chosenAs ?? null, isSettled, grantor ?? null]),
     ],
   )
-  return encodeMessage([PHASES.indexOf(phase), last, by, before, wire, ...(atMs === undefined ? [] : [atMs])])
+  return encodeValue([PHASES.indexOf(phase), last, by, before, wire, ...(atMs === undefined ? [] : [atMs])])
 }
 
 /** @throws FrameError */
@@ -170,7 +170,7 @@ export function decodeRetirement(value: Uint8Array): Retirement {
 }
 
 export function encodeHolding(holding: Holding): Uint8Array {
-  return encodeMessage(holdingToTuple(holding))
+  return encodeValue(holdingToTuple(holding))
 }
 
 function holdingToTuple({ isMarked = false, knows, replica, portions }: Holding): WireTuple {
@@ -216,7 +216,7 @@ function holdingFromWire(value: WireValue): Holding {
 
 export function encodeStanding({ closing, replica, report, starts }: Standing): Uint8Array {
   const later = closing ? [closingToTuple(closing)] : []
-  return encodeMessage([replica, starts, report ? holdingToTuple(report) : null, ...later])
+  return encodeValue([replica, starts, report ? holdingToTuple(report) : null, ...later])
 }
 
 /** @throws FrameError */
@@ -261,4 +261,9 @@ function replicaFromWire(value: WireValue | undefined): ReplicaId {
   const replica = expectString(value, MAX_REPLICA_LENGTH, 'retirement.replica')
   if (!isReplicaId(replica)) throw new FrameError('retirement: not a replica id')
   return replica
+}
+
+/** The strong store refuses a value that is too large, and that is reported. An error here would end the process instead. */
+function encodeValue(tuple: WireTuple): Uint8Array {
+  return encodeMessage(tuple, MAX_PARTED_BYTES)
 }

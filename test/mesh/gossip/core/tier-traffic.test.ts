@@ -169,6 +169,35 @@ t.test('a routed request gets no report while a link to its name can still deliv
   t.same(answersTo(routed), [MessageType.report])
 })
 
+t.test('a report of more replicas than fit into a frame arrives whole', async (t) => {
+  const server = new Server('w', [''])
+  for (let number = 0; number < 5_000; number++) {
+    const replica = `${'long'.repeat(15)}${number}@0`
+    server.partition().merge({ partition: '', replica, from: 0, to: 3, horizon: 3, repair: false, cells: [] })
+  }
+  const heard: number[] = []
+  const { peer, sent } = recorded('asker')
+  const peerQueries = new PeerQueries({
+    serverId: 'w',
+    partitions: server.partitions,
+    acknowledgements: new Acknowledgements(() => true),
+    peers: new Map(),
+    digestHeard: (_server, { partitions }) => void heard.push(partitions[0]!.rows.length),
+    ownWritesLost: () => undefined,
+    uniform: () => 0,
+    linkTo: () => peer.link,
+    holders: () => [],
+    awaitedReports: () => [],
+  })
+  const asker = {
+    server: 'asker',
+    link: { ...peer.link, sendBulk: (bytes: Uint8Array) => sent.push(decodeTuple(bytes)) > 0 },
+  }
+  peerQueries.onReportRequest(asker, [MessageType.reportRequest, 0, '', 0])
+  peerQueries.onReport(asker, sent[0]!)
+  t.same(heard, [server.partition().replicas().length])
+})
+
 t.test('a hash of the checksums is answered only if it differs', async (t) => {
   const server = new Server('a', [''])
   server.write('stone')

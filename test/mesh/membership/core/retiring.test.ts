@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { MAX_MESSAGE_BYTES } from '../../../../src/base/codec/wire-value.js'
 import { STATE_MACHINE_LIMITS } from '../../../../src/consensus/kv/limits.js'
 import {
   decodeHolding,
@@ -282,4 +283,13 @@ t.test('a server that knows no other member does not take its own report for all
     return retiring.next('lost', { self: 'new', members, voters, hasLeft: () => false })?.do
   }
   t.same([next(true, []), next(false, ['keeper']), next(false, ['new'])], [undefined, undefined, 'take-over'])
+})
+
+t.test('a report that is larger than a frame is left to the strong store to refuse', async (t) => {
+  const rows = Array.from({ length: 20 }, (_, index) => ({
+    replica: `${'s'.repeat(60)}@${index}`,
+    number: 1,
+  }))
+  const portions = Array.from({ length: 256 }, (_, index) => ({ partition: `world:${index}`, rows }))
+  t.ok(encodeHolding({ replica: 'a@1', knows: [], portions }).length > MAX_MESSAGE_BYTES)
 })
