@@ -81,7 +81,7 @@ async function listTransfers(
     printJson(context.stdout, { transfers: all })
     return
   }
-  if (all.length === 0) context.stderr.write('no transfer as this server sees it\n')
+  if (all.length === 0) context.stderr.write('no transfer between anchors as this server sees it\n')
   const rows = all.map((each) => {
     const { id, from, to, rate, enabled, owner, moved } = each
     return [
