@@ -21,7 +21,7 @@ const SPREAD_MS = 1_500
 type Game = GameServer<DealerState, DealerState>
 
 /**
- * Shares lock nothing for long in a healed mesh (U15). A take gets what a chunk on another server has just made. A cheat takes those items,
+ * Unsaved insertions lock nothing for long in a healed mesh (U15). A take gets what a chunk on another server has just made. A cheat takes those items,
  * puts them back unsaved, stays online and never returns. An honest player is told so at once, and gets them once the cheat has been ended.
  */
 export async function attemptHeist(run: Run, town: Town): Promise<void> {
