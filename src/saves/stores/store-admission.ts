@@ -249,7 +249,7 @@ export class StoreAdmission {
     const store = labels.at(-1)
     if (verdict.kind === 'needs-majority')
       throw new SaveCallbackError(
-        `this new server cannot tell whether ${store!.place} is that of its mesh until a majority of the keepers answers, and in a new mesh all of the founder's peers; try again`,
+        `this new server cannot tell whether ${store!.place} is that of its mesh until a majority of the keepers answers. A new mesh also waits for all of the founder's peers; try again`,
       )
     if ('refusal' in verdict) {
       this.refused.set(holds, { load, results })
