@@ -61,7 +61,7 @@ const ABSENCES: Readonly<Record<Absence, readonly [why: string, remedy: string]>
   older: ['runs a version before 0.6.0, which cannot hold its moves', 'Upgrade it'],
   unreachable: [
     'is down or cut off',
-    'Start it, or wait if it has just started, and repeat the backup. Retire it only if it is gone for good, with `silo-mesh members retire`',
+    'Start it, or wait if it has just started, and repeat the backup. Retire it only if it is gone for good, with `silo-mesh members retire <server>`',
   ],
   silent: ['did not hold in time', MORE_TIME],
 }
