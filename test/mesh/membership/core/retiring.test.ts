@@ -285,7 +285,7 @@ t.test('a server that knows no other member does not take its own report for all
   t.same([next(true, []), next(false, ['keeper']), next(false, ['new'])], [undefined, undefined, 'take-over'])
 })
 
-t.test('a report that is larger than a frame is left to the strong store to refuse', async (t) => {
+t.test('a report that is larger than a frame is encoded without an error', async (t) => {
   const rows = Array.from({ length: 20 }, (_, index) => ({
     replica: `${'s'.repeat(60)}@${index}`,
     number: 1,
