@@ -26,6 +26,11 @@ import type { GroupMessage } from './raft-transport.js'
 
 /** The followers that wait at one member for its next commit. Further ones get it when they next ask. */
 export const MAX_WAITING_FOLLOWERS = 1_024
+/** A follower turns to its next feeder after so many unanswered questions. */
+const UNANSWERED_ASKS = 2
+/** An answer that comes after that shows that the feeders are only slow. They then get more questions, for so long. */
+const UNANSWERED_ASKS_WHILE_SLOW = 10
+const SLOW_MS = 60_000
 /** After so many questions to a stand-in, a follower tries its best feeder again. */
 const STAND_IN_ASKS = 32
 /** A follower that waits for nothing lets further entries collect for so long, or each would cost two messages a server. */
@@ -53,9 +58,11 @@ export class LogFeed {
   private readonly waiting = new Map<string, FollowerPosition>()
   private leaderHeardMs = Number.NEGATIVE_INFINITY
   private askedMs = Number.NEGATIVE_INFINITY
+  private lateAnswerMs = Number.NEGATIVE_INFINITY
   private unanswered = 0
   private standInAsks = 0
-  private best: string | undefined
+  /** The feeders as of the last tick, best first. */
+  private candidates: readonly string[] = []
   private pause: Timer | undefined
   /** The server that this one asks, and the one whose messages it took last. The latter is '' for the leader itself. */
   private feeder: string | undefined
@@ -87,15 +94,15 @@ export class LogFeed {
   tick(): void {
     const { clock, electionMs, feeders } = this.ports
     const candidates = this.hasLeader ? [] : feeders()
-    const hasNewBest = candidates[0] !== this.best
-    this.best = candidates[0]
+    const hasNewBest = candidates[0] !== this.candidates[0]
+    this.candidates = candidates
     if (candidates.length === 0 || (!hasNewBest && clock.monotonicMs() - this.askedMs < electionMs / 2))
       return
-    // A hub may be no member yet, have lost the leader or wait for its disk, so one that does not answer twice gives way to the next.
+    // A hub may be no member yet, have lost the leader or wait for its disk, so one that does not answer gives way to the next.
     const place = candidates.indexOf(this.feeder ?? '')
     this.standInAsks = place > 0 ? this.standInAsks + 1 : 0
     if (place < 0 || hasNewBest || this.standInAsks > STAND_IN_ASKS) this.turnTo(candidates[0])
-    else if (this.unanswered >= 2) this.turnTo(candidates[(place + 1) % candidates.length])
+    else if (this.unanswered >= this.patience) this.turnTo(candidates[(place + 1) % candidates.length])
     this.unanswered += 1
     this.ask(true)
   }
@@ -125,12 +132,13 @@ export class LogFeed {
     const groupId = expectString(fields[1], MAX_GROUP_ID_LENGTH, 'feed.group')
     const epoch = expectUint(fields[2], 'feed.epoch')
     const message = messageFromTuple(fields[3])
-    if (
-      server !== this.feeder ||
-      this.hasLeader ||
-      (message.type !== 'append' && message.type !== 'snapshot')
-    )
-      return
+    if (this.hasLeader || (message.type !== 'append' && message.type !== 'snapshot')) return
+    if (server !== this.feeder) {
+      if (!this.ranksAboveFeeder(server)) return
+      // If every answer takes longer than its patience, a follower that dropped late ones would go round for ever.
+      this.lateAnswerMs = this.ports.clock.monotonicMs()
+      this.turnTo(server)
+    }
     this.takeFrom(server)
     const before = this.ports.driver()?.position()
     take({ groupId, epoch, message })
@@ -178,6 +186,16 @@ export class LogFeed {
     return (driver()?.unsyncedMs ?? 0) >= electionMs
   }
 
+  private get patience(): number {
+    const areSlow = this.ports.clock.monotonicMs() - this.lateAnswerMs < SLOW_MS
+    return areSlow ? UNANSWERED_ASKS_WHILE_SLOW : UNANSWERED_ASKS
+  }
+
+  private ranksAboveFeeder(server: string): boolean {
+    const place = this.candidates.indexOf(server)
+    return place >= 0 && place < this.candidates.indexOf(this.feeder ?? '')
+  }
+
   private turnTo(feeder: string | undefined): void {
     this.feeder = feeder
     this.unanswered = 0
@@ -189,8 +207,10 @@ export class LogFeed {
     const message = this.hasLeader ? this.ports.driver()?.messageFor(follower) : undefined
     if (message === undefined) return
     const isEmpty = message.type === 'append' && message.entries.length === 0
+    // The follower does not wait here either, since the next commit would pass for a late answer and call it back.
+    if (isEmpty && this.mayLag) return
     if (isEmpty && this.waiting.size < MAX_WAITING_FOLLOWERS) this.waiting.set(server, follower)
-    if (!isEmpty || (wantsAnswer && !this.mayLag)) this.feed(server, message)
+    if (!isEmpty || wantsAnswer) this.feed(server, message)
   }
 
   private feed(server: string, message: Message): void {
