@@ -12,9 +12,9 @@ import type { RaftGroup } from './raft-records.js'
 export interface RaftLinks {
   /** Sends to a linked server; false when there is no link. */
   sendTo(server: string, message: Uint8Array): boolean
-  /** A linked server that is not quiet and says it is linked with `server`; undefined when none is. */
+  /** Another linked server that is not quiet, and that is linked with `server` or routes to it; undefined when none is. */
   relayTo(server: string): string | undefined
-  /** Sends over any route; false when there is none. */
+  /** Sends over a link that is not silent, or else over any route; false when there is none. */
   route(server: string, message: Uint8Array): boolean
   /** There is a link, but nothing has come over it for longer than a live peer is silent. */
   isQuiet(server: string): boolean
@@ -30,6 +30,13 @@ export interface GroupMessage extends RaftGroup {
  * messages.
  */
 const MAX_RELAYS = 1
+
+/**
+ * The feature of a relay that routes a message to a server with which it has no link. An edge does not know its hubs'
+ * links, so it may use only such a hub as a relay. That is worth it because relayed messages overtake a backlog of
+ * deltas, and routed ones do not.
+ */
+export const ROUTES_RAFT_FEATURE = 'routes-raft'
 
 /** [type, group id, epoch, relays left, message]. */
 export class RaftTransport {
@@ -64,7 +71,7 @@ export class RaftTransport {
     const server = serverOfReplica(message.to)
     if (server === this.serverId) return { groupId, epoch, message }
     if (relays > 0) {
-      this.links.sendTo(server, encodeMessage([MessageType.raft, groupId, epoch, relays - 1, fields[4]!]))
+      this.links.route(server, encodeMessage([MessageType.raft, groupId, epoch, relays - 1, fields[4]!]))
     }
     return undefined
   }

@@ -510,7 +510,8 @@ export function raftLinks(gossip: GossipDriver, isQuiet: (server: string) => boo
       // A frozen neighbour's list of links stays as it was until its own link is closed, half a minute later.
       for (const peer of peers.values())
         if (peer.linked.has(server) && !peer.isObserver && !isQuiet(peer.server)) return peer.server
-      return undefined
+      const hop = gossip.nextHop(server)
+      return hop?.routesRaft && hop.server !== server && !isQuiet(hop.server) ? hop.server : undefined
     },
     route: (server, message) => {
       const link = gossip.linkTo(server)
