@@ -36,6 +36,8 @@ export class Progress {
   state: ProgressState = 'probe'
   /** In `probe`: a message is out and unanswered. Lifted by a heartbeat response, since messages get lost. */
   probeSent = false
+  /** In `probe`: the entries from `next` on have been sent before, and may still be on their way. */
+  isProbeRepeated = false
   /** Highest commit index that the leader has sent to this member, in an append or a `commit` message. */
   sentCommit = 0
   lastActiveTick: number
@@ -80,6 +82,7 @@ export class Progress {
   #enter(state: ProgressState): void {
     this.state = state
     this.probeSent = false
+    this.isProbeRepeated = false
     this.transfer = undefined
     this.inflights.reset()
   }
@@ -88,6 +91,7 @@ export class Progress {
   sent({ lastIndex, entryCount, bytes }: SentAppend): void {
     if (this.state === 'probe') {
       this.probeSent = true
+      this.isProbeRepeated = true
     } else if (entryCount > 0) {
       this.next = lastIndex + 1
       this.inflights.add(lastIndex, bytes)
@@ -126,6 +130,7 @@ export class Progress {
     if (this.state === 'snapshot' || this.next - 1 !== rejectedIndex) return false
     this.next = Math.max(Math.min(rejectedIndex, hintIndex + 1), this.match + 1)
     this.probeSent = false
+    this.isProbeRepeated = false
     return true
   }
 }

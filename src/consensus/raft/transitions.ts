@@ -508,10 +508,7 @@ function sendAppend(core: RaftCore, to: NodeId, progress: Progress, evenIfEmpty:
     startSnapshot(core, to, progress)
     return false
   }
-  const { maxAppendEntries, maxAppendBytes } = core.options
-  const entries = progress.paused
-    ? []
-    : core.log.slice(progress.next, { maxEntries: maxAppendEntries, maxBytes: maxAppendBytes })
+  const entries = entriesFor(core, progress)
   // A probe is sent even without entries: it is how the leader finds out where the logs agree.
   if (entries.length === 0 && !evenIfEmpty && progress.state !== 'probe') return false
   const commit = core.log.committed
@@ -520,6 +517,18 @@ function sendAppend(core: RaftCore, to: NodeId, progress: Progress, evenIfEmpty:
   progress.sentCommit = Math.min(commit, lastIndex)
   progress.sent({ lastIndex, entryCount: entries.length, bytes: bytesOf(entries) })
   return entries.length > 0
+}
+
+/** The share of `maxAppendBytes` that a repeated probe may carry. */
+const REPEATED_PROBE_SHARE = 1 / 16
+
+function entriesFor(core: RaftCore, progress: Progress): readonly Entry[] {
+  if (progress.paused) return []
+  const { maxAppendEntries, maxAppendBytes } = core.options
+  const entries = core.log.slice(progress.next, { maxEntries: maxAppendEntries, maxBytes: maxAppendBytes })
+  // Each heartbeat response repeats a probe, and a slow path delivers dozens at once. Full probes would then clog it for good.
+  const isTooLarge = progress.isProbeRepeated && bytesOf(entries) > REPEATED_PROBE_SHARE * maxAppendBytes
+  return isTooLarge ? [] : entries
 }
 
 function bytesOf(entries: readonly Entry[]): number {
