@@ -28,7 +28,7 @@ import type { GroupMessage } from './raft-transport.js'
 export const MAX_WAITING_FOLLOWERS = 1_024
 /** A follower turns to its next feeder after so many unanswered questions. */
 const UNANSWERED_ASKS = 2
-/** An answer that comes after that shows that the feeders are only slow. They then get more questions, for so long. */
+/** If a late answer is the only one, the feeders may all be slow. Each then gets more questions, for so long. */
 const UNANSWERED_ASKS_WHILE_SLOW = 10
 const SLOW_MS = 60_000
 /** After so many questions to a stand-in, a follower tries its best feeder again. */
@@ -58,6 +58,7 @@ export class LogFeed {
   private readonly waiting = new Map<string, FollowerPosition>()
   private leaderHeardMs = Number.NEGATIVE_INFINITY
   private askedMs = Number.NEGATIVE_INFINITY
+  private answerMs = Number.NEGATIVE_INFINITY
   private lateAnswerMs = Number.NEGATIVE_INFINITY
   private unanswered = 0
   private standInAsks = 0
@@ -133,12 +134,15 @@ export class LogFeed {
     const epoch = expectUint(fields[2], 'feed.epoch')
     const message = messageFromTuple(fields[3])
     if (this.hasLeader || (message.type !== 'append' && message.type !== 'snapshot')) return
+    const nowMs = this.ports.clock.monotonicMs()
     if (server !== this.feeder) {
-      if (!this.ranksAboveFeeder(server)) return
+      const isFeederAnswering = this.source === this.feeder && nowMs - this.answerMs < this.ports.electionMs
+      if (isFeederAnswering || !this.ranksAboveFeeder(server)) return
       // If every answer takes longer than its patience, a follower that dropped late ones would go round for ever.
-      this.lateAnswerMs = this.ports.clock.monotonicMs()
+      this.lateAnswerMs = nowMs
       this.turnTo(server)
     }
+    this.answerMs = nowMs
     this.takeFrom(server)
     const before = this.ports.driver()?.position()
     take({ groupId, epoch, message })
@@ -207,10 +211,8 @@ export class LogFeed {
     const message = this.hasLeader ? this.ports.driver()?.messageFor(follower) : undefined
     if (message === undefined) return
     const isEmpty = message.type === 'append' && message.entries.length === 0
-    // The follower does not wait here either, since the next commit would pass for a late answer and call it back.
-    if (isEmpty && this.mayLag) return
     if (isEmpty && this.waiting.size < MAX_WAITING_FOLLOWERS) this.waiting.set(server, follower)
-    if (!isEmpty || wantsAnswer) this.feed(server, message)
+    if (!isEmpty || (wantsAnswer && !this.mayLag)) this.feed(server, message)
   }
 
   private feed(server: string, message: Message): void {

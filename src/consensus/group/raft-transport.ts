@@ -12,8 +12,11 @@ import type { RaftGroup } from './raft-records.js'
 export interface RaftLinks {
   /** Sends to a linked server; false when there is no link. */
   sendTo(server: string, message: Uint8Array): boolean
-  /** Another linked server that is not quiet, and that is linked with `server` or routes to it; undefined when none is. */
-  relayTo(server: string): string | undefined
+  /**
+   * Another linked server that is not quiet, and that is linked with `server`, or else routes a message of this size to it;
+   * undefined when none is.
+   */
+  relayTo(server: string, bytes: number): string | undefined
   /** Sends over a link that is not silent, or else over any route; false when there is none. */
   route(server: string, message: Uint8Array): boolean
   /** There is a link, but nothing has come over it for longer than a live peer is silent. */
@@ -51,11 +54,12 @@ export class RaftTransport {
     const encode = (relays: number) => encodeGroupMessage(group, relays, message)
     // Also relay when the link is quiet: a silently dead connection takes half a minute to detect, too long for Raft
     // heartbeats.
-    const sent = this.links.sendTo(server, encode(0))
+    const direct = encode(0)
+    const sent = this.links.sendTo(server, direct)
     if (sent && !this.links.isQuiet(server)) return true
-    const relay = this.links.relayTo(server)
+    const relay = this.links.relayTo(server, direct.length)
     if (relay !== undefined) return this.links.sendTo(relay, encode(MAX_RELAYS))
-    return sent || this.links.route(server, encode(0))
+    return sent || this.links.route(server, direct)
   }
 
   /**

@@ -20,6 +20,7 @@ import { GoneServers } from '../../state/model/gone-servers.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
+import { MAX_CONTROL_BYTES } from '../gossip/core/router.js'
 import type { GossipDriver } from '../gossip/gossip-driver.js'
 import { backendAddress } from '../link/backend-address.js'
 import { KEY_BYTES, type ServerRole } from '../trust/core/entries.js'
@@ -506,10 +507,11 @@ export function raftLinks(gossip: GossipDriver, isQuiet: (server: string) => boo
       peer?.link.sendControl(message)
       return peer !== undefined
     },
-    relayTo: (server) => {
+    relayTo: (server, bytes) => {
       // A frozen neighbour's list of links stays as it was until its own link is closed, half a minute later.
       for (const peer of peers.values())
         if (peer.linked.has(server) && !peer.isObserver && !isQuiet(peer.server)) return peer.server
+      if (bytes > MAX_CONTROL_BYTES) return undefined
       const hop = gossip.nextHop(server)
       return hop?.routesRaft && hop.server !== server && !isQuiet(hop.server) ? hop.server : undefined
     },

@@ -82,6 +82,25 @@ t.test('an edge stays with a hub that answers in bursts, until it is silent', as
   t.not(askedOthers, 0)
 })
 
+t.test('one slow hub does not call its edge back from a hub that answers at once', async (t) => {
+  const { core, edge, mesh } = await meshWithEdge(t)
+  const hub = core.find((node) => nameOf(node) === coreOf(edge).gossip.place.feeder)!
+  delay(mesh, hub, MessageType.feed, 3_000)
+  await mesh.pass(6_000)
+  for (let x = 0; x < 5; x++)
+    await t.resolves(mesh.passUntil(edge.anchors.create(anchorAt(x), { timeoutMs: 1_000 })))
+})
+
+t.test("an edge's burst of large proposals closes no link", async (t) => {
+  const { edge, mesh } = await meshWithEdge(t)
+  const before = peersOf(edge)
+  const put = (key: string) =>
+    coreOf(edge).strong.transact({ success: [{ kind: 'put', key, value: new Uint8Array(60_000), lease: 0 }] })
+  await mesh.passUntil(put('first'))
+  await mesh.passUntil(Promise.all(Array.from({ length: 100 }, (_, number) => put(`key ${number}`))))
+  t.ok(before.every((peer) => peersOf(edge).includes(peer)))
+})
+
 t.test("an edge's locks do not wait with routed messages behind a hub's backlog", async (t) => {
   const { core, edge, mesh } = await meshWithEdge(t)
   for (const node of [edge, ...core]) delay(mesh, node, MessageType.routed, 60_000)

@@ -22,7 +22,7 @@ export const MAX_ROUTED_BYTES = 5 * 1024 * 1024
 /** The feature of a server that handles an envelope above `MAX_MESSAGE_BYTES`. Such an envelope would end the process of any other. */
 export const LARGE_ENVELOPES_FEATURE = 'large-envelopes'
 /** A larger envelope uses the bulk queue, so that a relay's control queue cannot overflow on behalf of others. */
-const MAX_CONTROL_BYTES = 32 * 1024
+export const MAX_CONTROL_BYTES = 32 * 1024
 const SIGNATURE_BYTES = 64
 
 /** The messages that move rights, undo operations or hold them. Their sender signs them, so that a relay cannot forge one. */
