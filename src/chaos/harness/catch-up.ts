@@ -18,6 +18,17 @@ export function catchUp(stage: Stage): Promise<void> {
 }
 
 /**
+ * Lets resting servers work off the messages that have piled up. Many servers on few cores leave minutes of them at the hubs,
+ * and the time limits of the final checks would then measure the machine. A backlog that never ends is left to those checks.
+ */
+export async function awaitBacklogs(stage: Stage): Promise<void> {
+  await stage.becomes(CATCH_UP_TIMEOUT_MS, async () => {
+    const states = await stage.all((server) => server.call('state', undefined))
+    return states.every(({ isOverloaded }) => !isOverloaded)
+  })
+}
+
+/**
  * Compares the shared partition. A third replica that `holder` does not list may have been dropped there, or may not have
  * arrived yet. This guesses the former, since a server that far behind also lacks the latest writes of `other`.
  */

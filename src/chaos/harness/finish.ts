@@ -4,6 +4,7 @@ import type { FinalRead, HistoryLine, RunFacts } from '../core/history/records.j
 import { areEqual } from '../processes/server-state.js'
 import type { AddedKind, Scenario } from '../script.js'
 import { readWitnessFile } from '../servers/witness.js'
+import { awaitBacklogs } from './catch-up.js'
 import type { ChaosServer } from './chaos-server.js'
 import { PATIENCE_MS, type Stage } from './stage.js'
 
@@ -25,6 +26,7 @@ export interface Ending extends Rest {
 /** Stops the workload on all servers, and reads the inventories. That comes last, since a login may still undo moves. */
 export async function rest(stage: Stage): Promise<Rest> {
   await Promise.all([stage.players?.rest(), stage.all((server) => server.call('rest', undefined))])
+  await awaitBacklogs(stage)
   const inventories = (await stage.players?.count()) ?? []
   return { rested: stage.now(), inventories }
 }
