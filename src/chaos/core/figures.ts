@@ -26,6 +26,7 @@ export function figuresOf(history: History): Figures {
     accepted: operations.filter(({ outcome }) => outcome === 'ok').length,
     compensated: operations.filter((each) => each.type === 'withdraw' && each.settled === 'compensated')
       .length,
+    backlog_ms: Math.round(run.backlogMs ?? 0),
     convergence_ms: rested === undefined || converged === undefined ? null : Math.round(converged - rested),
     ...playerFiguresOf(history),
   }

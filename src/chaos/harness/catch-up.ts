@@ -18,14 +18,19 @@ export function catchUp(stage: Stage): Promise<void> {
 }
 
 /**
- * Lets resting servers work off the messages that have piled up. Many servers on few cores leave minutes of them at the hubs,
- * and the time limits of the final checks would then measure the machine. A backlog that never ends is left to those checks.
+ * Waits until no hub of a resting mesh is overloaded, and returns how long that took, or undefined if none was. Many servers on few
+ * cores leave minutes of messages at their hubs, and the time limits of the final checks would then measure the machine.
+ * @throws ProcessFailure if a hub is still overloaded after `CATCH_UP_TIMEOUT_MS`
  */
-export async function awaitBacklogs(stage: Stage): Promise<void> {
-  await stage.becomes(CATCH_UP_TIMEOUT_MS, async () => {
+export async function awaitHubs(stage: Stage): Promise<number | undefined> {
+  const keepUp = async () => {
     const states = await stage.all((server) => server.call('state', undefined))
-    return states.every(({ isOverloaded }) => !isOverloaded)
-  })
+    return !states.some(({ isHub, isOverloaded }) => isHub && isOverloaded)
+  }
+  const startMs = stage.now()
+  if (await keepUp()) return undefined
+  await stage.until('the end of the backlog at the hubs', keepUp, CATCH_UP_TIMEOUT_MS)
+  return stage.now() - startMs
 }
 
 /**

@@ -4,14 +4,14 @@ import type { FinalRead, HistoryLine, RunFacts } from '../core/history/records.j
 import { areEqual } from '../processes/server-state.js'
 import type { AddedKind, Scenario } from '../script.js'
 import { readWitnessFile } from '../servers/witness.js'
-import { awaitBacklogs } from './catch-up.js'
+import { awaitHubs } from './catch-up.js'
 import type { ChaosServer } from './chaos-server.js'
 import { PATIENCE_MS, type Stage } from './stage.js'
 
 /** The last events may still be on their way when the states are already equal. */
 const EVENTS_TIMEOUT_MS = 20_000
 
-export interface Rest {
+export interface Rest extends Pick<RunFacts, 'backlogMs'> {
   /** When the last operation ended. */
   readonly rested: number
   readonly inventories: readonly Inventory[]
@@ -26,9 +26,9 @@ export interface Ending extends Rest {
 /** Stops the workload on all servers, and reads the inventories. That comes last, since a login may still undo moves. */
 export async function rest(stage: Stage): Promise<Rest> {
   await Promise.all([stage.players?.rest(), stage.all((server) => server.call('rest', undefined))])
-  await awaitBacklogs(stage)
+  const backlogMs = await awaitHubs(stage)
   const inventories = (await stage.players?.count()) ?? []
-  return { rested: stage.now(), inventories }
+  return { rested: stage.now(), ...(backlogMs !== undefined && { backlogMs }), inventories }
 }
 
 /** Waits until the resting servers have converged, and reads the final state of each. */

@@ -1,5 +1,4 @@
-import { OVERLOADED_SHARE } from '../../node/health/large-meshes.js'
-import { coreOf } from '../../node/internals.js'
+import { isOverloaded } from '../../node/access/load.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 
 /** What a game server says of its node. */
@@ -11,7 +10,6 @@ export interface ServerState {
   /** The servers that it takes for alive. */
   readonly alive: readonly string[]
   readonly isHub: boolean
-  /** Whether arrived messages have lately waited for so much of the time that `doctor` would warn of a hub. */
   readonly isOverloaded: boolean
   readonly replica: string
   /** The version vector of the shared partition. */
@@ -43,7 +41,7 @@ export function describeState(node: MeshNode): ServerState {
       .list()
       .flatMap(({ self, serverId, status }) => (status === 'alive' && !self ? [serverId] : [])),
     isHub: tier === 'core',
-    isOverloaded: coreOf(node).links.turns.backlogShare >= OVERLOADED_SHARE,
+    isOverloaded: isOverloaded(node),
     replica,
     vector: partitions[0]!.versionVector,
     takesWrites: journal === 'ok',

@@ -36,7 +36,7 @@ export class Progress {
   state: ProgressState = 'probe'
   /** In `probe`: a message is out and unanswered. Lifted by a heartbeat response, since messages get lost. */
   probeSent = false
-  /** In `probe`: the entries from `next` on have been sent before, and may still be on their way. */
+  /** In `probe`: an append from `next` on has been sent before, and may still be on its way. */
   isProbeRepeated = false
   /** Highest commit index that the leader has sent to this member, in an append or a `commit` message. */
   sentCommit = 0

@@ -253,6 +253,8 @@ export interface RunFacts {
   readonly keepers?: readonly string[]
   /** Absent if the run had no players. */
   readonly players?: PlayerFacts
+  /** For how long the hubs stayed overloaded after the clients had stopped; absent if they kept up. */
+  readonly backlogMs?: number
   /** When all faults and all operations had ended. */
   readonly rested?: number
   /** When all servers showed the same; absent when they did not. */

@@ -86,7 +86,7 @@ ${lane('ms', 'latency of successful operations over time')}
 }
 
 function factsOf({ run, operations, faults }: History): Record<string, string> {
-  const { rested, converged } = run
+  const { backlogMs, rested, converged } = run
   const accepted = operations.filter(({ outcome }) => outcome === 'ok').length
   const isEqual = rested !== undefined && converged !== undefined
   return {
@@ -97,6 +97,7 @@ function factsOf({ run, operations, faults }: History): Record<string, string> {
     operations: operations.length.toLocaleString('en'),
     accepted: accepted.toLocaleString('en'),
     faults: String(faults.length),
+    ...(backlogMs !== undefined && { "hubs' backlog": `${Math.round(backlogMs).toLocaleString('en')} ms` }),
     'equal after': isEqual ? `${Math.round(converged - rested).toLocaleString('en')} ms` : 'never',
   }
 }
