@@ -167,6 +167,11 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [67166939231699, 'mixed', 'a replica with an event is folded before two running servers have met the mesh'],
   [132459384438784, 'mixed+packs+beats', 'a fold unites two claims whose sum is no safe integer'],
   [104875694194688, 'factory+rounds', "garbage collection hides a producer's deposits from other machines"],
+  [
+    21022998528000,
+    'factory+rounds',
+    'the only voter is away before the last writes of a retired server are reported',
+  ],
   [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
   [122729692925059, 'mixed', 'a backup reads unsynced writes, and the server then loses power'],
   [86771270221824, 'storage-mod', 'a refused anchor is adopted among the writes that a recovery gives up'],

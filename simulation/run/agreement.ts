@@ -1,12 +1,19 @@
+import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { PartitionStatus } from '../../src/node/status/status.js'
 import { vectorKey } from '../checkers/equal-vectors.js'
 import type { Run } from './run.js'
-import { lacksWhatOthersMayHold, waitsForUnheard } from './unheard-holders.js'
+import { lacksWhatOthersMayHold, waitsForReport, waitsForUnheard } from './unheard-holders.js'
 
 /** In a mesh whose nodes write for ever, each has what any of them had so long ago. */
 const LAG_MS = 1_000
 
 type Vector = Map<string, number>
+
+interface HostedPartition {
+  readonly server: string
+  readonly node: MeshNode
+  readonly partition: PartitionStatus
+}
 
 /**
  * Whether servers agree on every partition that they share. When nobody writes any more they are equal; those that
@@ -23,7 +30,7 @@ export class Agreement {
 
   /** Undefined when all run, nothing waits, and all agree. */
   whyNot(servers: readonly number[]): string | undefined {
-    const partitions: { readonly server: string; readonly partition: PartitionStatus }[] = []
+    const partitions: HostedPartition[] = []
     const statuses = new Map(this.run.statuses().map(({ server, status }) => [server, status]))
     const group = new Set(servers.map((number) => this.run.cluster.servers[number]!.name))
     for (const number of servers) {
@@ -39,18 +46,16 @@ export class Agreement {
           return `${server.name} has not settled`
         if (partition.unnumbered > 0 && !status.numberingHeld && !this.isRestless)
           return `${server.name} has writes without a number`
-        partitions.push({ server: server.name, partition })
+        partitions.push({ server: server.name, node: server.node, partition })
       }
     }
-    return this.isRestless ? this.whyBehind(servers.join(' '), partitions) : whyUnequal(partitions)
+    return this.isRestless ? this.whyBehind(group, partitions) : whyUnequal(partitions)
   }
 
-  private whyBehind(
-    group: string,
-    partitions: readonly { readonly server: string; readonly partition: PartitionStatus }[],
-  ): string | undefined {
-    const past = this.past.get(group) ?? []
-    this.past.set(group, past)
+  private whyBehind(group: ReadonlySet<string>, partitions: readonly HostedPartition[]): string | undefined {
+    const names = [...group].join(' ')
+    const past = this.past.get(names) ?? []
+    this.past.set(names, past)
     const union: Vector = new Map()
     for (const { partition } of partitions) {
       for (const [key, number] of rowsOf(partition)) union.set(key, Math.max(number, union.get(key) ?? 0))
@@ -61,12 +66,18 @@ export class Agreement {
     const [before] = past
     if (before === undefined || before.atUs > nowUs - LAG_MS * 1_000)
       return 'nobody has been asked for long enough'
-    for (const { server, partition } of partitions) {
+    for (const { node, server, partition } of partitions) {
       const known = new Map(rowsOf(partition))
       for (const [key, number] of before.union) {
         if (!key.startsWith(`${partition.partition}|`)) continue
         const has = known.get(key) ?? 0
-        if (has < number) return `${server} has ${key} up to ${has}, and ${number} was there ${LAG_MS} ms ago`
+        const write = {
+          partition: partition.partition,
+          replica: key.slice(partition.partition.length + 1),
+          number,
+        }
+        if (has < number && !waitsForReport(node, write, group))
+          return `${server} has ${key} up to ${has}, and ${number} was there ${LAG_MS} ms ago`
       }
     }
     return undefined
@@ -77,9 +88,7 @@ function rowsOf({ partition, versionVector }: PartitionStatus): [key: string, nu
   return Object.entries(versionVector).map(([replica, number]) => [`${partition}|${replica}`, number])
 }
 
-function whyUnequal(
-  partitions: readonly { readonly server: string; readonly partition: PartitionStatus }[],
-): string | undefined {
+function whyUnequal(partitions: readonly HostedPartition[]): string | undefined {
   const states = new Map<string, { readonly key: string; readonly server: string }>()
   for (const { server, partition } of partitions) {
     const key = `${vectorKey(partition)} ${partition.checksum}`

@@ -1,3 +1,4 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
 import { inspect } from '../../src/node/inspect.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { isComplete } from '../../src/state/partition/replica-state.js'
@@ -38,4 +39,19 @@ export function lacksWhatOthersMayHold(
     if (isComplete(state)) return true
     return isFormer(state.replica) && awaitedForFormer(found!, state).some((server) => !group.has(server))
   })
+}
+
+/**
+ * Whether a server rightly refuses the writes of a replica up to `number`, because `group` lacks a majority of the voters. While
+ * a server is being retired, members merge its writes only up to the highest report (F7), and a report is a strong write.
+ */
+export function waitsForReport(
+  node: MeshNode,
+  write: { readonly partition: string; readonly replica: ReplicaId; readonly number: number },
+  group: ReadonlySet<string>,
+): boolean {
+  const { gone } = inspect(node).partitions.get(write.partition)!.folds
+  if (!gone.isFenced(write.replica) || gone.takes(write.partition, write.replica, write.number)) return false
+  const voters = node.raft.view()?.peers.filter(({ voter }) => voter) ?? []
+  return voters.length > 0 && 2 * voters.filter(({ serverId }) => group.has(serverId)).length <= voters.length
 }
