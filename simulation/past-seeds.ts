@@ -172,6 +172,11 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
     'factory+rounds',
     'the only voter is away before the last writes of a retired server are reported',
   ],
+  [
+    79964186050560,
+    'histories',
+    'a power cut damages lines that a keeper has, and a rollback precedes the retirement',
+  ],
   [31844305905307, 'backups', 'the copied server reads from one whose link is silent but still open'],
   [122729692925059, 'mixed', 'a backup reads unsynced writes, and the server then loses power'],
   [86771270221824, 'storage-mod', 'a refused anchor is adopted among the writes that a recovery gives up'],

@@ -127,8 +127,12 @@ export class SegmentDigest {
     if (ranges) wanted.push([...ranges.keys()].map((run) => bitsOf('run', folded(run))))
     if (definitions) wanted.push(definitions.map((hash) => bitsOf('definition', hash)))
     const stretches: Stretch[] = []
-    for (const { bits, earliestMs, end, hasGaps, latestMs, offset, position, timeMs } of this.blocks) {
+    for (const [index, block] of this.blocks.entries()) {
+      const { bits, earliestMs, end, hasGaps, offset, position, timeMs } = block
       if (position >= before) break
+      // A damage at the end of a block lasts until the first line of the next one.
+      const next = hasGaps ? this.blocks[index + 1] : undefined
+      const latestMs = Math.max(block.latestMs, next?.latestMs ?? 0)
       if ((sinceMs !== undefined && latestMs < sinceMs) || (untilMs !== undefined && earliestMs >= untilMs))
         continue
       // Gaps match every filter.

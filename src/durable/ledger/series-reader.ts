@@ -1,5 +1,5 @@
 import { readDigest } from './digest-file.js'
-import { type LedgerFilter, passes } from './entry.js'
+import { type LedgerFilter, passes, type StoredEntry } from './entry.js'
 import { mayMatchLater } from './item-pattern.js'
 import { sieveFor } from './line-sieve.js'
 import { mergedRuns, type RunSource } from './merged-runs.js'
@@ -85,7 +85,8 @@ export async function* filesBackwards(
       for (const placed of run) {
         const { entry, position } = placed
         const beginsBefore = position - lineCountOf(entry) + 1 < before
-        if ((passes(entry, filter) || mayMatchLater(entry, filter)) && beginsBefore) found.push(placed)
+        const mayPass = isDamage(entry) || passes(entry, filter) || mayMatchLater(entry, filter)
+        if (mayPass && beginsBefore) found.push(placed)
       }
     }
     const known = inMemory ?? (await storedDigest(files, { bytes, number }))
@@ -95,9 +96,33 @@ export async function* filesBackwards(
       cursor.sieve = sieve
       for (let run = await cursor.next(); run; run = await cursor.next()) keep(run)
     }
-    const matching = found.filter(({ entry }) => !mayMatchLater(entry, filter) || passes(entry, filter))
+    if (place.series === MAIN_SERIES)
+      for (const [index, placed] of found.entries())
+        if (isDamage(placed.entry)) found[index] = await withExtent(files, { bytes, number }, placed)
+    const isUndecided = (entry: StoredEntry) => isDamage(entry) || mayMatchLater(entry, filter)
+    const matching = found.filter(({ entry }) => !isUndecided(entry) || passes(entry, filter))
     if (matching.length > 0) yield matching
   }
+}
+
+function isDamage(entry: StoredEntry): boolean {
+  return entry.type === 'gap' && entry.reason === 'damage'
+}
+
+/**
+ * A cursor dates a damage by the line before it, or by 0 at the start of a file. The lost lines may be as late as the next
+ * readable one, so a search from a later time must find it too.
+ */
+async function withExtent(files: SeriesFiles, file: Segment, damage: PlacedEntry): Promise<PlacedEntry> {
+  const { entry, position } = damage
+  // The next line has the damage's own position if that has hit only the header.
+  let following = await entriesAfter(files, file, position - 1)
+  if (following.every((each) => isDamage(each.entry))) following = await entriesAfter(files, file, position)
+  const next = following.find((each) => !isDamage(each.entry))
+  if (next === undefined) return damage
+  const timeMs = Math.max(entry.timeMs, next.entry.timeMs)
+  const upTo = next.position - lineCountOf(next.entry)
+  return { position, entry: { ...entry, sinceMs: entry.timeMs, timeMs, upTo } as StoredEntry }
 }
 
 async function storedDigest(files: SeriesFiles, file: Segment) {

@@ -3,7 +3,7 @@ import { NotRunningError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
-import { originIn, type Positions } from '../../durable/ledger/core/spans.js'
+import { type Positions, UNNAMED_RUN, without } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import {
   type LedgerGap,
@@ -35,6 +35,9 @@ export interface ReadingParts {
   readonly askKeeper: (keeper: string, search: LedgerSearch) => Promise<ServerLedger>
 }
 
+/** A plan lists so many damages in one ledger. The lines in further ones count as read, and so are never reversed. */
+const MAX_DAMAGES = 32
+
 type Visit = (line: StoredLine) => unknown
 
 /** Reads the history of one server name for a plan: the ledger of the member that has it, and the copies of retired and stopped ones. */
@@ -43,6 +46,8 @@ export class LedgerReading {
   readonly doubts = new Map<Doubt['cause'], Doubt>()
   /** The runs of the own ledger that have supplied lines. A later plan may meet the same lines in a copy. */
   private readonly ownRanges = new Map<string, readonly Positions[]>()
+  /** The positions that the latest walk could not read in the own ledger, at most `MAX_DAMAGES`. A keeper may have those lines. */
+  private damages: Positions[] = []
   /** What the gaps that were read so far may hide. Each walk meets the same gaps, so they are kept by their text. */
   private readonly unsure = new Map<string, UnsureMoves>()
 
@@ -83,6 +88,7 @@ export class LedgerReading {
     const item = planner.history.isUnchangedSince(selection.sinceMs) ? selection.item : undefined
     const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
     if (!(await this.walk({ ...search, item, sinceMs }, this.withKnownOutcome(ledger.add)))) return undefined
+    const ownRuns = [...this.ownRanges].map(([run, all]) => [run, this.damages.reduce(without, all)] as const)
     await inSlices(this.parts.core.environment, ledger.undos(), ledger.addUndo)
     const range = ledger.tradeRange()
     const neighbours = { ...search, ...range, item: undefined, storage: undefined }
@@ -93,7 +99,7 @@ export class LedgerReading {
       )
     )
       this.doubt('uncopied')
-    const runs = [...this.ownRanges, ...rangesOf(copies)]
+    const runs = [...ownRuns, ...rangesOf(copies)]
     return { ...ledger.cover(), runs, ...(!this.hasLedger && { isCopyOnly: true }) }
   }
 
@@ -162,6 +168,7 @@ export class LedgerReading {
   private async walk(search: LedgerSearch, visit: Visit): Promise<boolean> {
     const { askKeeper, core, limit } = this.parts
     const { copies, serverId } = this
+    this.damages = []
     if (this.hasLedger) {
       const ask = (before: number | undefined) =>
         askLedger(core, serverId, { ...search, before, withSpans: 'own' }, limit)
@@ -184,6 +191,9 @@ export class LedgerReading {
     const { core, sinceMs } = this.parts
     const take = (entry: StoredEntry) => {
       if (entry.type !== 'gap') return visit(entry)
+      const { origin, upTo = 0 } = entry
+      if (origin?.isOwn && origin.position <= upTo && this.damages.length < MAX_DAMAGES)
+        this.damages.push([origin.position - 1, upTo])
       for (const moves of entry.unsure ?? []) this.unsure.set(JSON.stringify(moves), moves)
       return entry.timeMs >= sinceMs && this.doubtGap(entry)
     }
@@ -201,22 +211,27 @@ export class LedgerReading {
         return this.doubtAbsence(answer) ?? false
       }
       if (keptSinceMs !== undefined && keptSinceMs > sinceMs) this.doubt('removed', { timeMs: keptSinceMs })
-      await inSlices(core.environment, this.withOrigins(answer).reverse(), take)
+      const entries = keeper === undefined ? this.withOrigins(answer) : [...answer.entries]
+      await inSlices(core.environment, entries.reverse(), take)
       before = details.positions[0]
       if (!details.hasOlder || before === undefined) return true
     }
   }
 
-  /** The lines of a copy state their origins themselves. */
+  /** Only the lines of the own ledger need this, since those of a copy state their origins themselves. */
   private withOrigins({ details, entries }: ServerLedger): StoredEntry[] {
     const { positions, runs = [] } = details!
     return entries.map((entry, index) => {
-      const origin = originIn(runs, positions[index]!)
-      if (origin && !this.ownRanges.has(origin.run)) {
-        const { isCurrent, upTo } = runs.find(({ id }) => id === origin.run)!
-        this.ownRanges.set(origin.run, [[0, isCurrent ? Number.MAX_SAFE_INTEGER : upTo]])
+      const position = positions[index]!
+      const run = runs.findLast(({ start }) => start < position)
+      // A file whose header is damaged names no run, but a keeper may have its lines under that name.
+      const isNamed = run !== undefined && (run.isCurrent || position <= run.upTo)
+      if (isNamed) this.ownRanges.set(run.id, [[0, run.isCurrent ? Number.MAX_SAFE_INTEGER : run.upTo]])
+      else if (entry.type !== 'gap') {
+        const [after, upTo] = this.ownRanges.get(UNNAMED_RUN)?.[0] ?? [position, position]
+        this.ownRanges.set(UNNAMED_RUN, [[Math.min(after, position - 1), Math.max(upTo, position)]])
       }
-      return origin ? { ...entry, origin } : entry
+      return { ...entry, origin: { run: isNamed ? run.id : UNNAMED_RUN, position, isOwn: true } }
     })
   }
 }

@@ -2,7 +2,7 @@ import type { Unsettled } from '../../../audit/core/unsettled.js'
 import { ConflictError } from '../../../base/model/errors.js'
 import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
-import { isWithin, type Positions, type RunRanges } from '../../../durable/ledger/core/spans.js'
+import { isWithin, type Positions, type RunRanges, UNNAMED_RUN } from '../../../durable/ledger/core/spans.js'
 import { finderOf, type UnsureMoves } from '../../../durable/ledger/core/unsure.js'
 import { passes, playerOf, type StoredLine } from '../../../durable/ledger/entry.js'
 import type { ItemHistory } from './item-history.js'
@@ -361,10 +361,14 @@ class CoveredLines {
 
   /** A name and a time do not tell, because the name may have had another server, whose copy was not available. */
   private hasRead({ origin }: StoredLine): boolean {
-    if (!this.runs) return true
-    if (!origin) return !this.isCopyOnly
+    const { isCopyOnly, runs } = this
+    if (!runs) return true
+    if (!origin) return !isCopyOnly
+    const isAmong = (run: string) => isWithin({ ...origin, run }, runs)
+    // Where either side lacks the run, the position decides. That guess may leave a line out, but never reverses it twice.
+    if (origin.run === UNNAMED_RUN) return !isCopyOnly || [...runs.keys()].some(isAmong)
     // The ranges of a ledger's runs do not count the lines of machines.
-    return origin.isOwn && !this.isCopyOnly ? this.runs.has(origin.run) : isWithin(origin, this.runs)
+    return (origin.isOwn && !isCopyOnly ? runs.has(origin.run) : isAmong(origin.run)) || isAmong(UNNAMED_RUN)
   }
 }
 

@@ -1,0 +1,84 @@
+import t, { type Test } from 'tap'
+import type { MeshNode } from '../../../src/index.js'
+import type { TestMesh } from '../../../src/testing.js'
+import { DIAMOND, historyMesh, STEVE } from '../history-mesh.js'
+
+const THEFTS = ['first', 'second', 'third', 'fourth']
+const leftOn = (node: MeshNode) => THEFTS.map((storage) => Number(node.storage(storage).quantity(DIAMOND)))
+
+/** Writes zeros between two texts in the zone's ledger. */
+function damageLastFile(mesh: TestMesh, from: string, until: string) {
+  const disk = mesh.diskOf('zone')
+  const name = disk
+    .list('/data')
+    .sort()
+    .findLast((each) => /^ledger-\d+\.ndjson$/.test(each))
+  const file = disk.get(`/data/${name}`)
+  const bytes = Buffer.from(file.contents())
+  bytes.fill(0, bytes.indexOf(from), bytes.indexOf(until))
+  file.truncate(0)
+  file.append(bytes)
+  file.sync()
+}
+
+/** A zone on which 7 of 107 diamonds in each storage were stolen, and whose ledger was then damaged. */
+async function damagedZone(t: Test, from: string, until: string) {
+  const history = await historyMesh(t)
+  const { mesh, c, zone } = history
+  const node = await zone()
+  for (const storage of THEFTS) {
+    c.storage(storage).deposit(DIAMOND, 100)
+    node.storage(storage).deposit(DIAMOND, 7, STEVE)
+    await mesh.pass(5_000)
+  }
+  await mesh.passUntil(node.stop())
+  damageLastFile(mesh, from, until)
+  await zone()
+  return history
+}
+
+const CASES = [
+  { what: 'the header and two lines', from: '{', until: '"second"', left: [107, 107, 100, 100] },
+  { what: 'two lines in the middle', from: '"second"', until: '"third"', left: [100, 107, 107, 100] },
+  { what: 'only the header', from: '{', until: '"header"', left: [100, 100, 100, 100] },
+]
+
+for (const { from, left, until, what } of CASES)
+  t.test(`after damage to ${what}, a copy supplies what a rollback could not read`, async (t) => {
+    const { mesh, c, retire, retired, rollBack } = await damagedZone(t, from, until)
+    await rollBack()
+    t.same(leftOn(c), left)
+    mesh.crash('zone')
+    await retire('zone')
+    await retired()
+    await rollBack()
+    t.same(leftOn(c), [100, 100, 100, 100], 'each theft is reversed once')
+  })
+
+t.test('a rollback is not repeated once a damaged header has hidden the run of its lines', async (t) => {
+  const { mesh, c, rollBack, zone } = await historyMesh(t)
+  const first = await zone()
+  first.storage('other').deposit(DIAMOND, 1, { by: 'player:alex' })
+  await mesh.pass(1_000)
+  await mesh.passUntil(first.stop())
+  const second = await zone()
+  c.storage('first').deposit(DIAMOND, 100)
+  second.storage('first').deposit(DIAMOND, 7, STEVE)
+  await mesh.pass(1_000)
+  await rollBack()
+  await mesh.passUntil(second.stop())
+  damageLastFile(mesh, '{', '"header"')
+  await zone()
+  await rollBack()
+  t.equal(leftOn(c)[0], 100)
+})
+
+t.test('a plan that begins within a damage names it, and one that begins behind it does not', async (t) => {
+  const { draft, search } = await damagedZone(t, '"second"', '"third"')
+  const lines = (await search()).entries.filter(({ type }) => type !== 'gap')
+  const [before, behind] = lines.map(({ timeMs }) => timeMs) as [number, number]
+  const causesSince = async (sinceMs: number) =>
+    (await draft({ ...STEVE, sinceMs })).doubts.map(({ cause }) => cause)
+  t.same(await causesSince(before + 3_000), ['damage'])
+  t.same(await causesSince(behind + 3_000), [])
+})
