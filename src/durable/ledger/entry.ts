@@ -85,7 +85,7 @@ export interface LedgerGap {
   readonly type: 'gap'
   /** When it was noticed, wall time of this server. */
   readonly timeMs: number
-  /** The earliest time that a missing line may have. The gap of a crash has it on a server with `batchContainers`, and a damage in a search. */
+  /** The earliest time that a missing line may have. The gap of a crash has it on a server with `batchContainers`. */
   readonly sinceMs?: number
   /**
    * Why lines are missing:
@@ -119,8 +119,6 @@ interface Stored {
   readonly origin?: Origin | undefined
   /** On a gap, the moves whose undos may be among its lines. */
   readonly unsure?: readonly UnsureMoves[] | undefined
-  /** On a damage that a search has found, the last position before the next readable line. */
-  readonly upTo?: number | undefined
 }
 
 export type StoredLine = LedgerLine & Stored
@@ -128,8 +126,8 @@ export type StoredEntry = LedgerEntry & Stored
 
 /** The entry as readers are given it. */
 export function shownEntry(stored: StoredEntry): LedgerEntry {
-  if ((stored.definition ?? stored.origin ?? stored.unsure ?? stored.upTo) === undefined) return stored
-  const { definition: _, origin: __, unsure: ___, upTo: ____, ...entry } = stored
+  if ((stored.definition ?? stored.origin ?? stored.unsure) === undefined) return stored
+  const { definition: _, origin: __, unsure: ___, ...entry } = stored
   return entry
 }
 

@@ -62,7 +62,6 @@ export function encodeLines(entries: readonly StoredEntry[], positions?: readonl
       writer.field('reason', entry.reason)
       writer.field('since_ms', entry.sinceMs)
       writer.field('missing', entry.missing)
-      writer.field('up_to', entry.upTo)
       writer.field(
         'unsure',
         entry.unsure?.map(({ scope = null, sinceMs, untilMs }) => [scope, sinceMs, untilMs]),
@@ -281,7 +280,6 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
   const rows = fields.unsure as [string | null, number, number][] | undefined
   const unsure = rows?.map(([scope, sinceMs, untilMs]) => ({ scope: scope ?? undefined, sinceMs, untilMs }))
   const sinceMs = fields.since_ms as number | undefined
-  const upTo = fields.up_to as number | undefined
   return {
     type: 'gap',
     timeMs,
@@ -289,7 +287,6 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
     missing,
     ...(sinceMs !== undefined && { sinceMs }),
     ...(unsure && { unsure }),
-    ...(upTo !== undefined && { upTo }),
   }
 }
 

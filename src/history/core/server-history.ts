@@ -4,13 +4,7 @@
  */
 import type { ReplicaId } from '../../base/model/identity.js'
 import { grouped } from '../../base/util/grouped.js'
-import {
-  type CopiedSpan,
-  type OwnRun,
-  type Positions,
-  type Run,
-  without,
-} from '../../durable/ledger/core/spans.js'
+import type { CopiedSpan, OwnRun, Positions, Run } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import type { StoppedMember } from '../../mesh/membership/core/stopped-member.js'
 
@@ -108,6 +102,15 @@ function partsOf({ copies, own = [], preferred }: HistoryFacts): CopyPart[] {
   return parts.sort(
     (left, right) => compareRuns(left.span.run, right.span.run) || left.positions[0] - right.positions[0],
   )
+}
+
+function without(ranges: readonly Positions[], [from, to]: Positions): readonly Positions[] {
+  return ranges
+    .flatMap(([after, upTo]): Positions[] => [
+      [after, Math.min(upTo, from)],
+      [Math.max(after, to), upTo],
+    ])
+    .filter(([after, upTo]) => after < upTo)
 }
 
 function missingOf(

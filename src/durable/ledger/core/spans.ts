@@ -15,7 +15,7 @@ export interface Run {
   readonly previous: string | undefined
 }
 
-/** Stands for the runs of earlier versions, and in a rollback also for those of files whose header is damaged. */
+/** Stands for the runs of earlier versions. */
 export const UNNAMED_RUN = 'unnamed'
 
 /** The lines of a run whose positions are above `after` and at most `upTo`. An `after` of 0 is the run's beginning. */
@@ -80,15 +80,6 @@ export function serverOfRun(id: string): string {
 
 export function isWithin({ position, run }: Origin, ranges: RunRanges): boolean {
   return ranges.get(run)?.some(([after, upTo]) => after < position && position <= upTo) === true
-}
-
-export function without(ranges: readonly Positions[], [from, to]: Positions): readonly Positions[] {
-  return ranges
-    .flatMap(([after, upTo]): Positions[] => [
-      [after, Math.min(upTo, from)],
-      [Math.max(after, to), upTo],
-    ])
-    .filter(([after, upTo]) => after < upTo)
 }
 
 /** Adds a span to those of its run, which it extends if it follows the last one directly. */
