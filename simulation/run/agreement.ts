@@ -71,11 +71,8 @@ export class Agreement {
       for (const [key, number] of before.union) {
         if (!key.startsWith(`${partition.partition}|`)) continue
         const has = known.get(key) ?? 0
-        const write = {
-          partition: partition.partition,
-          replica: key.slice(partition.partition.length + 1),
-          number,
-        }
+        const replica = key.slice(partition.partition.length + 1)
+        const write = { partition: partition.partition, replica, number: has + 1 }
         if (has < number && !waitsForReport(node, write, group))
           return `${server} has ${key} up to ${has}, and ${number} was there ${LAG_MS} ms ago`
       }
