@@ -48,6 +48,8 @@ class Zones {
   hasEnded = false
   private readonly operator: Operator
   private readonly thefts: Theft[] = []
+  /** The storages whose thefts a plan could not read for a damage that it has named. It stands for those lines all the same. */
+  private readonly unreadable = new Set<string>()
 
   constructor(
     private readonly run: Run,
@@ -67,8 +69,9 @@ class Zones {
     for (let round = 0; round < ROUNDS; round++) await this.round(guestsOf(run))
     const answer = await operator.call(operator.steady, 'the last rollback', async (node) => {
       const shown = checkHistoryWhole(run, node, thefts, await node.ledger.search(SEARCH))
-      await rollBack(node)
-      checkTheftsReversed(run, node, thefts, shown)
+      const due = new Set([...shown].filter((storage) => !this.unreadable.has(storage)))
+      await this.rollBack(node, shown)
+      checkTheftsReversed(run, node, thefts, due)
     })
     if (answer instanceof Error) run.fail('G5', `the last rollback fails: ${answer.message}`, undefined)
     this.hasEnded = true
@@ -134,12 +137,16 @@ class Zones {
     const { operator, random, run } = this
     await operator.pass(random.integer(0, 3_000))
     await operator.call(operator.steady, 'an investigation', async (node) => {
-      checkShownOnce(run, await node.ledger.search(SEARCH))
-      if (random.chance(0.5)) await rollBack(node)
+      const shown = checkShownOnce(run, await node.ledger.search(SEARCH))
+      if (random.chance(0.5)) await this.rollBack(node, shown)
     })
   }
-}
 
-async function rollBack(node: MeshNode): Promise<void> {
-  await (await new Rollbacks(node).draft(CHEATER, LIMIT)).run(LIMIT)
+  private async rollBack(node: MeshNode, shown: ReadonlySet<string>): Promise<void> {
+    const draft = await new Rollbacks(node).draft(CHEATER, LIMIT)
+    const damaged = draft.doubts.flatMap(({ cause, serverId }) => (cause === 'damage' ? serverId : []))
+    for (const { serverId, storage } of this.thefts)
+      if (damaged.includes(serverId) && !shown.has(storage)) this.unreadable.add(storage)
+    await draft.run(LIMIT)
+  }
 }

@@ -85,7 +85,7 @@ export interface LedgerGap {
   readonly type: 'gap'
   /** When it was noticed, wall time of this server. */
   readonly timeMs: number
-  /** The earliest time that a missing line may have. The gap of a crash has it on a server with `batchContainers`. */
+  /** The earliest time that a missing line may have. The gap of a crash has it on a server with `batchContainers`, and so may a damage. */
   readonly sinceMs?: number
   /**
    * Why lines are missing:

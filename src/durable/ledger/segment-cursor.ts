@@ -160,6 +160,8 @@ export class SegmentCursor {
     const before = this.leftOut && decodeLine(this.leftOut)
     const timeMs = typeof before === 'object' && 'timeMs' in before ? before.timeMs : this.timeMs
     const entry = { type: 'gap', timeMs, reason, missing: undefined } as const
-    return { entry, position: ++this.position }
+    // The sieve does not decode the positions of the lines that it leaves out, and those may have jumped.
+    this.position = Math.max(this.position, (this.leftOut && statedPosition(this.leftOut)) ?? 0) + 1
+    return { entry, position: this.position }
   }
 }

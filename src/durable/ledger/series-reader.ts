@@ -121,8 +121,7 @@ async function withExtent(files: SeriesFiles, file: Segment, damage: PlacedEntry
   const next = following.find((each) => !isDamage(each.entry))
   if (next === undefined) return damage
   const timeMs = Math.max(entry.timeMs, next.entry.timeMs)
-  const upTo = next.position - lineCountOf(next.entry)
-  return { position, entry: { ...entry, sinceMs: entry.timeMs, timeMs, upTo } as StoredEntry }
+  return { position, entry: { ...entry, sinceMs: entry.timeMs, timeMs } as StoredEntry }
 }
 
 async function storedDigest(files: SeriesFiles, file: Segment) {

@@ -3,7 +3,7 @@ import { NotRunningError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
-import { type Positions, UNNAMED_RUN, without } from '../../durable/ledger/core/spans.js'
+import { type Positions, UNNAMED_RUN } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import {
   type LedgerGap,
@@ -13,6 +13,7 @@ import {
   type StoredLine,
 } from '../../durable/ledger/entry.js'
 import { mayBeMachine } from '../../durable/ledger/machines.js'
+import { POSITIONS_A_FILE } from '../../durable/ledger/segments.js'
 import { askLedger } from '../../history/ask-ledger.js'
 import { measureOffsetMs, offsetOfCopyMs } from '../../history/clock-offsets.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
@@ -35,9 +36,6 @@ export interface ReadingParts {
   readonly askKeeper: (keeper: string, search: LedgerSearch) => Promise<ServerLedger>
 }
 
-/** A plan lists so many damages in one ledger. The lines in further ones count as read, and so are never reversed. */
-const MAX_DAMAGES = 32
-
 type Visit = (line: StoredLine) => unknown
 
 /** Reads the history of one server name for a plan: the ledger of the member that has it, and the copies of retired and stopped ones. */
@@ -46,8 +44,6 @@ export class LedgerReading {
   readonly doubts = new Map<Doubt['cause'], Doubt>()
   /** The runs of the own ledger that have supplied lines. A later plan may meet the same lines in a copy. */
   private readonly ownRanges = new Map<string, readonly Positions[]>()
-  /** The positions that the latest walk could not read in the own ledger, at most `MAX_DAMAGES`. A keeper may have those lines. */
-  private damages: Positions[] = []
   /** What the gaps that were read so far may hide. Each walk meets the same gaps, so they are kept by their text. */
   private readonly unsure = new Map<string, UnsureMoves>()
 
@@ -88,7 +84,6 @@ export class LedgerReading {
     const item = planner.history.isUnchangedSince(selection.sinceMs) ? selection.item : undefined
     const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
     if (!(await this.walk({ ...search, item, sinceMs }, this.withKnownOutcome(ledger.add)))) return undefined
-    const ownRuns = [...this.ownRanges].map(([run, all]) => [run, this.damages.reduce(without, all)] as const)
     await inSlices(this.parts.core.environment, ledger.undos(), ledger.addUndo)
     const range = ledger.tradeRange()
     const neighbours = { ...search, ...range, item: undefined, storage: undefined }
@@ -99,7 +94,7 @@ export class LedgerReading {
       )
     )
       this.doubt('uncopied')
-    const runs = [...ownRuns, ...rangesOf(copies)]
+    const runs = [...this.ownRanges, ...rangesOf(copies)]
     return { ...ledger.cover(), runs, ...(!this.hasLedger && { isCopyOnly: true }) }
   }
 
@@ -168,7 +163,6 @@ export class LedgerReading {
   private async walk(search: LedgerSearch, visit: Visit): Promise<boolean> {
     const { askKeeper, core, limit } = this.parts
     const { copies, serverId } = this
-    this.damages = []
     if (this.hasLedger) {
       const ask = (before: number | undefined) =>
         askLedger(core, serverId, { ...search, before, withSpans: 'own' }, limit)
@@ -191,9 +185,6 @@ export class LedgerReading {
     const { core, sinceMs } = this.parts
     const take = (entry: StoredEntry) => {
       if (entry.type !== 'gap') return visit(entry)
-      const { origin, upTo = 0 } = entry
-      if (origin?.isOwn && origin.position <= upTo && this.damages.length < MAX_DAMAGES)
-        this.damages.push([origin.position - 1, upTo])
       for (const moves of entry.unsure ?? []) this.unsure.set(JSON.stringify(moves), moves)
       return entry.timeMs >= sinceMs && this.doubtGap(entry)
     }
@@ -224,16 +215,20 @@ export class LedgerReading {
     return entries.map((entry, index) => {
       const position = positions[index]!
       const run = runs.findLast(({ start }) => start < position)
+      if (run) this.ownRanges.set(run.id, [[0, run.isCurrent ? Number.MAX_SAFE_INTEGER : run.upTo]])
       // A file whose header is damaged names no run, but a keeper may have its lines under that name.
-      const isNamed = run !== undefined && (run.isCurrent || position <= run.upTo)
-      if (isNamed) this.ownRanges.set(run.id, [[0, run.isCurrent ? Number.MAX_SAFE_INTEGER : run.upTo]])
-      else if (entry.type !== 'gap') {
+      const isNamed = run !== undefined && (run.isCurrent || fileOf(position) <= fileOf(run.upTo))
+      if (!isNamed && entry.type !== 'gap') {
         const [after, upTo] = this.ownRanges.get(UNNAMED_RUN)?.[0] ?? [position, position]
         this.ownRanges.set(UNNAMED_RUN, [[Math.min(after, position - 1), Math.max(upTo, position)]])
       }
       return { ...entry, origin: { run: isNamed ? run.id : UNNAMED_RUN, position, isOwn: true } }
     })
   }
+}
+
+function fileOf(position: number): number {
+  return Math.floor(position / POSITIONS_A_FILE)
 }
 
 /** Groups the parts that follow each other and have the same keeper. */

@@ -37,22 +37,38 @@ async function damagedZone(t: Test, from: string, until: string) {
   return history
 }
 
+const NONE_LEFT = [100, 100, 100, 100]
+/** What the first rollback leaves, and what a second one leaves that reads a copy. */
 const CASES = [
-  { what: 'the header and two lines', from: '{', until: '"second"', left: [107, 107, 100, 100] },
-  { what: 'two lines in the middle', from: '"second"', until: '"third"', left: [100, 107, 107, 100] },
-  { what: 'only the header', from: '{', until: '"header"', left: [100, 100, 100, 100] },
+  { what: 'only the header', from: '{', until: '"header"', left: NONE_LEFT, atLast: NONE_LEFT },
+  {
+    what: 'the header and two lines',
+    from: '{',
+    until: '"second"',
+    left: [107, 107, 100, 100],
+    atLast: NONE_LEFT,
+  },
+  // The first plan stands for the whole run, including the lines that it could not read.
+  {
+    what: 'two later lines',
+    from: '"second"',
+    until: '"third"',
+    left: [100, 107, 107, 100],
+    atLast: [100, 107, 107, 100],
+  },
 ]
 
-for (const { from, left, until, what } of CASES)
-  t.test(`after damage to ${what}, a copy supplies what a rollback could not read`, async (t) => {
-    const { mesh, c, retire, retired, rollBack } = await damagedZone(t, from, until)
+for (const { atLast, from, left, until, what } of CASES)
+  t.test(`after damage to ${what}, a rollback names it, and none is repeated from a copy`, async (t) => {
+    const { mesh, c, draft, retire, retired, rollBack } = await damagedZone(t, from, until)
+    t.ok((await draft()).doubts.some(({ cause }) => cause === 'damage'))
     await rollBack()
     t.same(leftOn(c), left)
     mesh.crash('zone')
     await retire('zone')
     await retired()
     await rollBack()
-    t.same(leftOn(c), [100, 100, 100, 100], 'each theft is reversed once')
+    t.same(leftOn(c), atLast)
   })
 
 t.test('a rollback is not repeated once a damaged header has hidden the run of its lines', async (t) => {

@@ -15,7 +15,7 @@ export interface Run {
   readonly previous: string | undefined
 }
 
-/** Stands for the runs of earlier versions. */
+/** Stands for the runs of earlier versions, and in a rollback also for those of files whose header is damaged. */
 export const UNNAMED_RUN = 'unnamed'
 
 /** The lines of a run whose positions are above `after` and at most `upTo`. An `after` of 0 is the run's beginning. */

@@ -365,7 +365,7 @@ class CoveredLines {
     if (!runs) return true
     if (!origin) return !isCopyOnly
     const isAmong = (run: string) => isWithin({ ...origin, run }, runs)
-    // Where either side lacks the run, the position decides. That guess may leave a line out, but never reverses it twice.
+    // Where either side lacks the run, the position decides. This guess would rather leave a line out than reverse it twice.
     if (origin.run === UNNAMED_RUN) return !isCopyOnly || [...runs.keys()].some(isAmong)
     // The ranges of a ledger's runs do not count the lines of machines.
     return (origin.isOwn && !isCopyOnly ? runs.has(origin.run) : isAmong(origin.run)) || isAmong(UNNAMED_RUN)
