@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import type { MeshLedger } from '../../src/history/mesh-ledger.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
@@ -48,7 +49,7 @@ class Zones {
   hasEnded = false
   private readonly operator: Operator
   private readonly thefts: Theft[] = []
-  /** The storages whose thefts a plan could not read for a damage that it has named. It stands for those lines all the same. */
+  /** The storages whose thefts lay in a damage when a rollback began. Its plan stands for those lines all the same. */
   private readonly unreadable = new Set<string>()
 
   constructor(
@@ -70,7 +71,7 @@ class Zones {
     const answer = await operator.call(operator.steady, 'the last rollback', async (node) => {
       const shown = checkHistoryWhole(run, node, thefts, await node.ledger.search(SEARCH))
       const due = new Set([...shown].filter((storage) => !this.unreadable.has(storage)))
-      await this.rollBack(node, shown)
+      await rollBack(node)
       checkTheftsReversed(run, node, thefts, due)
     })
     if (answer instanceof Error) run.fail('G5', `the last rollback fails: ${answer.message}`, undefined)
@@ -137,16 +138,24 @@ class Zones {
     const { operator, random, run } = this
     await operator.pass(random.integer(0, 3_000))
     await operator.call(operator.steady, 'an investigation', async (node) => {
-      const shown = checkShownOnce(run, await node.ledger.search(SEARCH))
-      if (random.chance(0.5)) await this.rollBack(node, shown)
+      const found = await node.ledger.search(SEARCH)
+      checkShownOnce(run, found)
+      if (!random.chance(0.5)) return
+      const hidden = this.thefts.filter((theft) => isInDamage(theft, found))
+      // A rollback that fails may have stored its plan.
+      for (const { storage } of hidden) this.unreadable.add(storage)
+      await rollBack(node)
     })
   }
+}
 
-  private async rollBack(node: MeshNode, shown: ReadonlySet<string>): Promise<void> {
-    const draft = await new Rollbacks(node).draft(CHEATER, LIMIT)
-    const damaged = draft.doubts.flatMap(({ cause, serverId }) => (cause === 'damage' ? serverId : []))
-    for (const { serverId, storage } of this.thefts)
-      if (damaged.includes(serverId) && !shown.has(storage)) this.unreadable.add(storage)
-    await draft.run(LIMIT)
-  }
+function isInDamage({ serverId, timeMs }: Theft, { entries }: MeshLedger): boolean {
+  return entries.some((entry) => {
+    if (entry.type !== 'gap' || entry.reason !== 'damage' || entry.serverId !== serverId) return false
+    return (entry.sinceMs ?? entry.timeMs) <= timeMs && timeMs <= entry.timeMs
+  })
+}
+
+async function rollBack(node: MeshNode): Promise<void> {
+  await (await new Rollbacks(node).draft(CHEATER, LIMIT)).run(LIMIT)
 }
