@@ -21,8 +21,15 @@ function runOf(servers: readonly FakeServer[]): Run & { nowUs: number } {
   return { nowUs: 0, cluster: { servers }, statuses } as unknown as Run & { nowUs: number }
 }
 
-/** Servers that show these vectors of the shared partition. */
+/** Servers that show these vectors of the shared partition. The replica `retired` has been reported up to 5, and s2 alone votes. */
 function mesh(vectors: (Vector | undefined)[]) {
+  const gone = {
+    isFenced: (replica: string) => replica === 'retired',
+    takes: (_partition: string, _replica: string, to: number) => to <= 5,
+  }
+  const partitions = { byName: new Map([['', { folds: { gone } }]]) }
+  const core = { durableState: { incarnation: {}, partitions }, links: {} }
+  const raft = { view: () => ({ peers: [{ serverId: 's2', voter: true }] }) }
   const servers = vectors.map((_, number) => ({
     name: `s${number}`,
     state: 'down',
@@ -30,7 +37,9 @@ function mesh(vectors: (Vector | undefined)[]) {
       const versionVector = vectors[number]
       if (versionVector === undefined) return undefined
       const partition = { partition: '', complete: true, checksum: 7, versionVector }
-      return { status: () => ({ journal: 'ok', numberingHeld: false, partitions: [partition] }) }
+      const node = { raft, status: () => ({ journal: 'ok', numberingHeld: false, partitions: [partition] }) }
+      registerCore(node as unknown as MeshNode, core as unknown as NodeCore)
+      return node
     },
   }))
   return { run: runOf(servers), vectors }
@@ -67,6 +76,19 @@ t.test('those that never rest agree when each has what any of them had a second 
   t.same(found.slice(4, 14), new Array(10).fill(true))
   t.same(found.slice(14), new Array(6).fill(false), 's1 is behind')
   t.match(agreement.whyNot([0, 1]), /^s1 has \|a up to 115/)
+})
+
+t.test('only the unreported writes of a retired server wait for a majority of the voters', async (t) => {
+  const whyNot = (has: number, servers: number[]) => {
+    const { run } = mesh([{ retired: 8 }, { retired: has }, { retired: 8 }])
+    const agreement = new Agreement(run, true)
+    agreement.whyNot(servers)
+    run.nowUs = 2_000_000
+    return agreement.whyNot(servers)
+  }
+  t.equal(whyNot(5, [0, 1]), undefined)
+  t.match(whyNot(4, [0, 1]), /^s1 has \|retired up to 4/, 'a reported write is due')
+  t.match(whyNot(5, [0, 1, 2]), /^s1 has \|retired up to 5/, 'and so are all once the voter is there')
 })
 
 t.test('unnumbered writes of a former incarnation wait for the servers outside of the core', async (t) => {
