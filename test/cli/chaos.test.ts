@@ -64,5 +64,6 @@ t.test('two runs are compared', async (t) => {
   )
   const { stdout } = await silo(['chaos', 'compare', ...paths])
   t.match(stdout, /verdict\W+pass\W+fail/)
+  t.notMatch(stdout, /backlog_ms\W+0/, 'a wait that no run has recorded is not shown as none')
   t.match(stdout, /deposit_p50_ms\W+5\W+10\W+2\.00/)
 })

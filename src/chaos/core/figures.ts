@@ -8,7 +8,7 @@ export type Figures = Record<string, string | number | null>
 /** What `chaos compare` shows of a run. Latencies are those of accepted operations. */
 export function figuresOf(history: History): Figures {
   const { faults, operations, run } = history
-  const { converged, rested } = run
+  const { backlogMs, converged, rested } = run
   const { checks, tally, verdict } = judge(history)
   const spans = new Map<string, number[]>()
   for (const { end, outcome, start, type } of operations)
@@ -26,7 +26,7 @@ export function figuresOf(history: History): Figures {
     accepted: operations.filter(({ outcome }) => outcome === 'ok').length,
     compensated: operations.filter((each) => each.type === 'withdraw' && each.settled === 'compensated')
       .length,
-    backlog_ms: Math.round(run.backlogMs ?? 0),
+    backlog_ms: backlogMs === undefined ? null : Math.round(backlogMs),
     convergence_ms: rested === undefined || converged === undefined ? null : Math.round(converged - rested),
     ...playerFiguresOf(history),
   }
