@@ -3,7 +3,7 @@ import { NotRunningError } from '../../base/model/errors.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { inSlices } from '../../base/util/slices.js'
 import { LINE_LAG_MS } from '../../durable/ledger/core/reversals.js'
-import { type Positions, UNNAMED_RUN } from '../../durable/ledger/core/spans.js'
+import { type Positions, runAt, UNNAMED_RUN } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import {
   type LedgerGap,
@@ -214,7 +214,7 @@ export class LedgerReading {
     const { positions, runs = [] } = details!
     return entries.map((entry, index) => {
       const position = positions[index]!
-      const run = runs.findLast(({ start }) => start < position)
+      const run = runAt(runs, position)
       if (run) this.ownRanges.set(run.id, [[0, run.isCurrent ? Number.MAX_SAFE_INTEGER : run.upTo]])
       // A file whose header is damaged names no run, but a keeper may have its lines under that name.
       const isNamed = run !== undefined && (run.isCurrent || fileOf(position) <= fileOf(run.upTo))

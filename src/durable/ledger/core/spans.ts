@@ -108,8 +108,13 @@ export function addSpan(byRun: Map<string, CopiedSpan[]>, span: CopiedSpan): voi
   }
 }
 
+/** The last run that began before a position of a server's own ledger. */
+export function runAt(runs: readonly OwnRun[], position: number): OwnRun | undefined {
+  return runs.findLast(({ start }) => start < position)
+}
+
 /** The origin of a line in a server's own ledger, or undefined if an earlier version wrote it. */
 export function originIn(runs: readonly OwnRun[], position: number): Origin | undefined {
-  const run = runs.findLast(({ start }) => start < position)
+  const run = runAt(runs, position)
   return run && { run: run.id, position, isOwn: true }
 }
