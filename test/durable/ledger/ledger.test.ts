@@ -6,7 +6,12 @@ import t from 'tap'
 import { InvalidArgumentError } from '../../../src/base/model/errors.js'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { collect } from '../../../src/cli/commands/common.js'
-import { checkActor, type LedgerEntry, type LedgerLine } from '../../../src/durable/ledger/entry.js'
+import {
+  checkActor,
+  type LedgerEntry,
+  type LedgerFilter,
+  type LedgerLine,
+} from '../../../src/durable/ledger/entry.js'
 import { FileStore, readLedger } from '../../../src/durable/ledger/file-store.js'
 import {
   Ledger,
@@ -24,6 +29,7 @@ import {
 import { MAX_ENTRIES_IN_MEMORY } from '../../../src/durable/ledger/memory-store.js'
 import { checkQuery, type LedgerOptions } from '../../../src/durable/ledger/query.js'
 import { SegmentCursor } from '../../../src/durable/ledger/segment-cursor.js'
+import { SegmentDigest } from '../../../src/durable/ledger/segment-digest.js'
 import { newestOf, type PlacedEntry } from '../../../src/durable/ledger/store.js'
 import { ROOT } from '../../project.js'
 import { FakeDisk, Storage, seededUniform, Turns } from '../journal/fake-disk.js'
@@ -353,6 +359,30 @@ t.test(
     t.same(told(await home.all({ storage: 'a.b+c', sinceMs: 1_003, limit: 9 })), ['damage'])
   },
 )
+
+t.test('a search by name gives a damage its position behind the lines of machines', async (t) => {
+  const home = new Home()
+  await home.open()
+  for (const number of numbers(0, 5)) home.ledger.record(line(number, { by: 'hopper:1,2,3' }))
+  for (const storage of ['other', 'damaged', 'vault']) home.ledger.record(line(5, { storage }))
+  await home.run(home.ledger.flush())
+  const { bytes } = home.storage.files.get(home.names()[0]!)!
+  bytes[Buffer.from(bytes).indexOf('damaged')]! ^= 1
+  const positionOfDamage = async (filter: LedgerFilter) =>
+    (await home.run(newestOf(home.ledger.backwards(filter), 9))).find(({ entry }) => entry.type === 'gap')!
+      .position
+  t.equal(await positionOfDamage({ storage: 'vault' }), await positionOfDamage({}))
+})
+
+t.test("a damage at the end of a digest's block is found until the first line of the next", async (t) => {
+  const digest = new SegmentDigest(0)
+  digest.add(line(0), 1, 100)
+  digest.add({ type: 'gap', timeMs: 1_000, reason: 'damage', missing: undefined }, 2, 9 * KIB)
+  digest.add(line(500), 3, 10 * KIB)
+  const offsetsSince = (sinceMs: number) => digest.stretchesFor({ sinceMs }, 9).map(({ offset }) => offset)
+  t.same(offsetsSince(1_200), [0])
+  t.same(offsetsSince(1_501), [])
+})
 
 t.test("a keeper's batch that a crash has cut off is not held, and its repeat counts once", async (t) => {
   const home = new Home()

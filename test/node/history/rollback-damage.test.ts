@@ -1,5 +1,7 @@
 import t, { type Test } from 'tap'
+import { serverOfRun } from '../../../src/durable/ledger/core/spans.js'
 import type { MeshNode } from '../../../src/index.js'
+import { PlanRecords } from '../../../src/node/rollback/plan-records.js'
 import type { TestMesh } from '../../../src/testing.js'
 import { DIAMOND, historyMesh, STEVE } from '../history-mesh.js'
 
@@ -88,6 +90,29 @@ t.test('a rollback is not repeated once a damaged header has hidden the run of i
   await rollBack()
   t.equal(leftOn(c)[0], 100)
 })
+
+t.test(
+  "a machine's line behind the last other line of a run does not pass for one of a damaged file",
+  async (t) => {
+    const { mesh, c, rollBack, zone } = await historyMesh(t)
+    const hopper = { by: 'hopper:1,2,3' }
+    const node = await zone()
+    node.storage('other').deposit(DIAMOND, 1, STEVE)
+    node.storage('first').deposit(DIAMOND, 7, hopper)
+    await mesh.pass(1_000)
+    await mesh.passUntil(node.stop())
+    await zone()
+    const [report] = await rollBack(hopper)
+    const { runs } = new PlanRecords(c, report!.id)
+      .plan()!
+      .covers.find(({ serverId }) => serverId === 'zone')!
+    t.same(
+      runs?.map(([run]) => serverOfRun(run)),
+      ['zone'],
+    )
+    t.equal(leftOn(c)[0], 0)
+  },
+)
 
 t.test('a plan that begins within a damage names it, and one that begins behind it does not', async (t) => {
   const { draft, search } = await damagedZone(t, '"second"', '"third"')
