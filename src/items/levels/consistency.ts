@@ -78,7 +78,7 @@ export class Consistency {
 
   /** As `spread`, for writes that no caller awaits. A journal that fails is reported to those who made the writes, and leaves nothing to send. */
   spreadWhenDurable(group: WriteGroup): void {
-    const send = () => this.gossip.sendAhead()
+    const send = () => this.spread()
     group.durable.wait().then(send, send)
   }
 
