@@ -84,7 +84,7 @@ const PROTECTIONS = {
     'the care for a sick disk, so a full or hung one there loses play and keeps its rights',
     ...ofNodes('outlastDisk', 'outlast_disk', '0.10'),
   ],
-  rounds: ['rounds, so the hubs relay each of its moves by itself', ...ofNodes('rounds', 'rounds', '0.10')],
+  rounds: ['rounds, so each of its moves travels by itself', ...ofNodes('rounds', 'rounds', '0.10')],
   spareKeepers: [
     'the sparing of keepers, so it may choose one as its hub',
     ...ofNodes('spareKeepers', 'spare_keepers', '0.10'),
@@ -139,7 +139,7 @@ export type Protections = { readonly [Each in Name]?: boolean | undefined } & {
   readonly isDescribed?: boolean | undefined
 }
 
-export function protectionsOf({ config, directory, monitor, saves }: NodeCore): Protections {
+export function protectionsOf({ config, directory, gossip, monitor, saves }: NodeCore): Protections {
   const lends = saves.reconciler.open !== undefined
   return {
     ledger: config.ledger !== undefined,
@@ -148,7 +148,7 @@ export function protectionsOf({ config, directory, monitor, saves }: NodeCore): 
     rationing: config.rationScarceItems,
     outlastDisk: config.dataDir === undefined ? undefined : config.outlastDisk,
     rounds: directory.members().size > DEFAULT_TUNING.rounds.aboveMembers ? config.rounds : undefined,
-    spareKeepers: directory.members().size > config.tiersAbove ? config.spareKeepers : undefined,
+    spareKeepers: gossip.place.tier === 'flat' ? undefined : config.spareKeepers,
     namesakeStaysOut: config.namesakeStaysOut,
     withholding:
       lends || saves.logins.hasOpenedPlayer ? config.withholdUnsaved : saves.remote.lastLoginWithholds,

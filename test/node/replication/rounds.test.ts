@@ -1,7 +1,13 @@
 /** All times here are virtual. */
 import t, { type Test } from 'tap'
 import { DEFAULT_TUNING, type RoundTuning } from '../../../src/base/model/tuning.js'
-import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
+import {
+  MemoryBackend,
+  type MeshNode,
+  memorySaves,
+  PLAYER_OPTIONS,
+  plainInventory,
+} from '../../../src/index.js'
 import { Replicator } from '../../../src/mesh/gossip/core/replicator.js'
 import { FEEDER_LATE_MS, FIRST_COPIES } from '../../../src/mesh/gossip/core/rounds/own-moves.js'
 import { adviseProtections, protectionsOf, withUnmentioned } from '../../../src/node/health/protections.js'
@@ -169,6 +175,23 @@ t.test('a write at a level does not wait for a frozen feeder', async (t) => {
   await mesh.passUntil(reached)
 })
 
+t.test('a logout does not leave its moves with a feeder that has frozen after taking them', async (t) => {
+  const { afterRound, lacking, mesh, nodes, writers } = await network(t, { tiersAbove: 2 })
+  const edge = writers[1]!
+  const feeder = feederOf(edge)
+  const options = { ...memorySaves().of('steve'), ...plainInventory({ [ORE]: 5 }), ...PLAYER_OPTIONS }
+  const session = await mesh.passUntil(edge.saves.open({ player: 'steve' }, options))
+  await afterRound()
+  session.storage('vault').insert(ORE, 5)
+  await mesh.pass(PROMPT_MS)
+  const frozen = mesh.freeze(feeder, PROMPT_MS)
+  const closed = session.close()
+  await frozen
+  const core = nonEmpty(nodes.filter((node) => node.status().tier === 'core' && nameOf(node) !== feeder))
+  t.strictSame(core.filter((node) => lacking('vault').includes(node)).map(nameOf), [])
+  await mesh.passUntil(closed)
+})
+
 t.test('eight servers have no rounds', async (t) => {
   const { deposit, lacking, writers } = await network(t, { tiersAbove: 16, servers: 8 })
   await deposit(writers[1]!, 'vault')
@@ -303,6 +326,12 @@ t.test('the advice names a server that does not spare keepers, once the mesh has
   }
   for (const server of 'abc') t.same(await adviceAfter(server), [])
   t.match(await adviceAfter('d'), [{ message: /b runs without the sparing/, remedy: /spare_keepers/ }])
+
+  const backend = new MemoryBackend()
+  await using onBackend = new TestMesh()
+  for (const server of 'abcd') nodes.set(server, await onBackend.start(server, { backend, tiersAbove: 3 }))
+  await onBackend.pass(3_000)
+  t.equal(protectionsOf(coreOf(nodes.get('d')!)).spareKeepers, undefined, 'a backend needs no hubs')
 
   const beside09 = new Map([
     ['a', { rounds: true, spareKeepers: true }],
