@@ -54,7 +54,7 @@ export const BETTER_DEFAULTS = {
 
 export type BetterDefault = keyof typeof BETTER_DEFAULTS
 
-export function hasDefault(adopted: DefaultsVersion | undefined, name: BetterDefault): boolean {
+export function hasDefault(adopted: DefaultsVersion | undefined = '0.10', name: BetterDefault): boolean {
   return includesVersion(adopted, BETTER_DEFAULTS[name].since)
 }
 

@@ -15,7 +15,6 @@ import type { SaveGroups } from '../groups/save-groups.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { type LoadedSave, requireNotAborted } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
-import { notLentError } from '../offline/insertion-release.js'
 import { type CheckedSaveOptions, checkSaveOptions, type SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { Saves } from '../saves.js'
@@ -62,7 +61,7 @@ export class Logins {
 
   /** As `Saves.open`. */
   async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
-    const { lent, reconciler, stop } = this.saves
+    const { lent, stop } = this.saves
     const key = scopeKey(scope)
     const checked = lent.complete(key, checkSaveOptions(options))
     if (this.parts.heldByLasting && checked.takeOverAfterMs === undefined)
@@ -70,7 +69,6 @@ export class Logins {
         'open a session without take-over, whose save would need an operator once the server is gone',
         'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
       )
-    if (this.parts.log.withholdsEmbedded && !reconciler.open) throw notLentError()
     if (checked.inventory) this.warnOfMemory()
     if ('player' in scope) {
       this.hasOpenedPlayer = true
