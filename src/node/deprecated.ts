@@ -18,7 +18,6 @@ import type { TransferProgress } from '../items/transfers/transfer-runner.js'
 import type { WithdrawalCase } from '../items/withdrawals/withdrawal.js'
 import type { StateOptions } from './api/state.js'
 import type { TransferStatus } from './api/transfers.js'
-import type { MeshNodeOptions } from './config/config.js'
 import { cutLinks } from './internals.js'
 import type { MeshNode } from './mesh-node.js'
 import type { MemberStatus } from './status/member-status.js'
@@ -213,37 +212,4 @@ export function callable<Group extends object, Method extends (...args: never[])
     Object.defineProperty(method, name, { ...member, configurable: true })
   }
   return method as Group & Method
-}
-
-type Given<Name extends keyof MeshNodeOptions> = { readonly [Key in Name]?: MeshNodeOptions[Key] | undefined }
-
-/** Accepts the combinations of options that are deprecated. Returns what they imply, and a warning for each. */
-export function acceptDeprecatedOptions(
-  options: Given<'found' | 'dataDir' | 'ephemeral' | 'listen' | 'advertise'>,
-): {
-  readonly ephemeral: boolean
-  readonly advertise: string | undefined
-  readonly warnings: readonly string[]
-} {
-  const { found, dataDir, ephemeral = false, listen, advertise } = options
-  const warnings: string[] = []
-  const isImplied = Boolean(found) && dataDir === undefined && !ephemeral
-  if (isImplied)
-    warnings.push(
-      'found without a dataDir is deprecated, because the Raft group is forgotten at the next start: give a dataDir, or accept that with ephemeral: true',
-    )
-  if (listen && advertise === undefined && isEveryInterface(listen.host))
-    warnings.push(
-      `listening on ${listen.host} without advertise is deprecated, because no peer can learn where to dial this server: set advertise to the address that others dial`,
-    )
-  if (advertise !== undefined && !listen)
-    warnings.push(
-      'advertise has no effect, because this server does not listen: set listen as well, or remove it',
-    )
-  return { ephemeral: ephemeral || isImplied, advertise: listen && advertise, warnings }
-}
-
-/** Matches 0.0.0.0 and ::, however many zeros are written. */
-function isEveryInterface(host: string): boolean {
-  return /^\[?[0.:]+\]?$/.test(host)
 }

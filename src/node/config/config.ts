@@ -10,7 +10,6 @@ import { itemSettings } from '../../items/storage/amounts.js'
 import type { ConflictResolver } from '../../items/withdrawals/core/resolver.js'
 import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
 import type { HubWish } from '../../mesh/overlay/core/ranking.js'
-import { acceptDeprecatedOptions } from '../deprecated.js'
 import { type BackendSettings, checkBackend, isBackend } from './backend-settings.js'
 import { rolesOfKind, type ServerKind } from './kinds.js'
 import { NODE_OPTIONS } from './node-options.js'
@@ -174,7 +173,7 @@ export interface MeshNodeOptions {
   readonly found?: boolean | 'without-asking'
   /**
    * Accepts that a server without a `dataDir` founds the strong group. Such a group is lost when its server stops,
-   * until servers with a `dataDir` have joined it. Founding one without this option is deprecated and logs a warning.
+   * until servers with a `dataDir` have joined it. It implies `durability: 'memory'`.
    */
   readonly ephemeral?: boolean
   /**
@@ -324,6 +323,8 @@ export interface RaftConfigOptions {
   readonly voterGraceMs?: number
 }
 
+type GivenOptions = Omit<Config<typeof NODE_OPTIONS>, 'environment'>
+
 /** Options with every default in place. */
 export type CheckedOptions = Omit<
   Config<typeof NODE_OPTIONS>,
@@ -331,7 +332,7 @@ export type CheckedOptions = Omit<
 > & {
   readonly durability: Durability
   readonly strongKeys: 'backend' | 'mesh'
-  /** What to tell the operator about options that are deprecated, doubtful or without effect. */
+  /** What to tell the operator about options that are doubtful or without effect. */
   readonly warnings: readonly string[]
 }
 
@@ -351,7 +352,9 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
       ? silentLogger
       : guardLogger(given.logger, (message) => withDataDir(message, given.dataDir))
   const implied = rolesOfKind(given.kind, options) ?? (given.disposable && ({ role: 'member' } as const))
-  const config = { ...given, ...acceptDeprecatedOptions(given), ...implied, durability, strongKeys, logger }
+  const advertise = given.listen && given.advertise
+  const warnings = addressWarnings(given)
+  const config = { ...given, ...implied, advertise, durability, strongKeys, logger, warnings }
   const worlds = checkNames(config)
   checkTogether(config)
   for (const backend of [config.backend, config.secondBackend])
@@ -359,14 +362,24 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   return { ...config, worlds }
 }
 
+/** These are no errors, because the server still works by dialling, and a stored config.json may have either. */
+function addressWarnings({ advertise, listen }: GivenOptions): string[] {
+  if (listen && advertise === undefined && isEveryInterface(listen.host))
+    return [
+      `this server listens on ${listen.host} without advertise, so no peer can learn where to dial it: set advertise to the address that others dial`,
+    ]
+  if (advertise !== undefined && !listen)
+    return ['advertise has no effect, because this server does not listen: set listen as well, or remove it']
+  return []
+}
+
+/** Matches 0.0.0.0 and ::, however many zeros are written. */
+function isEveryInterface(host: string): boolean {
+  return /^\[?[0.:]+\]?$/.test(host)
+}
+
 /** Decides where the strong keys live. @throws ConfigError if a guess could split the mesh */
-function placeOfKeys({
-  backend,
-  listen,
-  peers,
-  strongKeys,
-  swarm,
-}: Omit<Config<typeof NODE_OPTIONS>, 'environment'>): 'backend' | 'mesh' {
+function placeOfKeys({ backend, listen, peers, strongKeys, swarm }: GivenOptions): 'backend' | 'mesh' {
   if (strongKeys === 'backend' && !backend) throw new ConfigError("strongKeys: 'backend' needs a backend")
   if (strongKeys || !backend) return strongKeys ?? 'mesh'
   if (listen || swarm || peers.length > 0) {
@@ -430,6 +443,10 @@ function checkTogether(config: CheckedOptions): void {
   if (config.standingReport && found)
     throw new ConfigError('standingReport: a founder votes, so found a mesh with another server')
   if (config.onlyCopy && dataDir === undefined) throw new ConfigError('onlyCopy: it needs a dataDir')
+  if (found && dataDir === undefined && !ephemeral)
+    throw new ConfigError(
+      'found: without a dataDir, the Raft group is forgotten at the next start. Give a dataDir, or accept that with ephemeral: true',
+    )
   if (ephemeral && dataDir !== undefined) throw new ConfigError('ephemeral: goes without a dataDir')
 }
 
