@@ -1,9 +1,7 @@
 import { ControlClient } from '../admin/client.js'
-import { ControlProtocolError, NoNodeError } from '../admin/errors.js'
-import { ReportedError, unlessUnknown } from '../admin/problem.js'
+import { NoNodeError } from '../admin/errors.js'
 import { type Given, routes } from '../admin/routes.js'
 import { SiloMeshError } from '../base/model/errors.js'
-import { RefusedError } from '../base/model/program-errors.js'
 import type { LiveWrite } from '../base/model/store-token.js'
 import type { CommandContext } from '../terminal/context.js'
 import { ProgressBar } from '../terminal/progress-bar.js'
@@ -29,7 +27,7 @@ export class HoldingServer {
     this.client = new ControlClient(routes, dataDir)
   }
 
-  /** Has all servers reconcile the saves of players who are offline. @throws NoNodeError, RefusedError */
+  /** Has all servers reconcile the saves of players who are offline. @throws NoNodeError */
   async reconcile(signal: AbortSignal): Promise<void> {
     const progress = new ProgressBar(this.context, 'reconciling saves', 1)
     let most = 1
@@ -42,11 +40,6 @@ export class HoldingServer {
       if (error instanceof NoNodeError)
         throw new NoNodeError(
           `no node runs on ${this.dataDir}, and only a running server can hold the mesh for a backup of its saves`,
-        )
-      const lacksRoute = error instanceof ReportedError && error.code === 'UNKNOWN_METHOD'
-      if (lacksRoute || error instanceof ControlProtocolError)
-        throw new RefusedError(
-          `${this.serverId} runs an older version, which cannot hold the mesh. Upgrade it, or back up another server`,
         )
       throw error
     } finally {
@@ -85,7 +78,7 @@ export class HoldingServer {
   /** Never fails, because the dumps are worth keeping even if the server has stopped by now. */
   async knownStores(): Promise<KnownStores> {
     try {
-      return (await this.client.call('save_stores', {}).catch(unlessUnknown)) ?? 'older-server'
+      return await this.client.call('save_stores', {})
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       return { failure: error.message }
@@ -95,7 +88,7 @@ export class HoldingServer {
   /** A store without a probe is reported as unchecked. */
   private async writesOf(call: Promise<Given<'save_stores_probe'>>): Promise<LiveWrite[]> {
     try {
-      return (await call.catch(unlessUnknown))?.writes ?? []
+      return (await call).writes
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       this.context.stderr.write(`The stores could not be checked for being copies: ${error.message}\n`)

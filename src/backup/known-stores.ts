@@ -4,7 +4,7 @@ import type { LiveWrite } from '../base/model/store-token.js'
 import type { Findings } from './saves/save-dump.js'
 
 /** The stores that the mesh remembers, or why the copied server has not listed them. */
-export type KnownStores = Given<'save_stores'> | { readonly failure: string } | 'older-server'
+export type KnownStores = Given<'save_stores'> | { readonly failure: string }
 
 /** A store with an identity that a backup holds. */
 export interface StoreCopy {
@@ -22,11 +22,6 @@ export function checkKnownStores(
   copied: readonly StoreCopy[] | undefined,
   confirmed: readonly LiveWrite[],
 ): Findings {
-  if (known === 'older-server')
-    return {
-      faults: [],
-      unchecked: ['whether the games have further stores, which a server of 0.6.0 does not know'],
-    }
   if ('failure' in known)
     return {
       faults: [
@@ -39,10 +34,6 @@ export function checkKnownStores(
   const unchecked = known.is_current
     ? []
     : ['stores that the copied server has not heard of, as no majority has answered']
-  if (known.older_servers.length > 0)
-    unchecked.push(
-      `the stores of ${known.older_servers.join(', ')}, since a version before 0.7.0 does not name them`,
-    )
   const replaced = copied?.filter(({ identity }) => isReplaced(identity, known.restored))
   for (const from of new Set(replaced?.map((copy) => copy.from)))
     faults.push(

@@ -303,7 +303,7 @@ export class NodeCore implements StorageHost {
     this.startStrong = structure.start
 
     this.auditor = buildAuditor(this)
-    this.lineSender = createLineSender(parts, this.directory, this.auditor.reportRequests)
+    this.lineSender = createLineSender(parts, this.auditor.reportRequests)
     durableState.serve(this.changes)
 
     // What a game holds: storages and save sessions.

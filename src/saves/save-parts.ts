@@ -78,10 +78,6 @@ export interface SaveParts extends CheckpointParts {
   readonly linkTo: (server: string) => PeerLink | undefined
   /** The other servers that seem to be running. */
   readonly heardServers: () => readonly string[]
-  /** Whether a server runs an earlier version, which would take a newer request for a broken one and close the link. */
-  readonly predates: (server: string, version: string) => boolean
-  /** The other members that run an earlier version, or ran one before they stopped. */
-  readonly serversBefore: (version: string) => readonly string[]
   /** @throws LinkRefusedError while the mesh refuses this server */
   readonly requireAccepted: () => void
   /**

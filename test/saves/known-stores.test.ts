@@ -294,29 +294,29 @@ t.test('the refusal of a store names the mesh that owns it', async (t) => {
   await t.rejects(admit(undefined), { message: /because its mesh keeps them in/ })
 })
 
-t.test('a backup names the copies that share an identity, and the servers that name no store', async (t) => {
+t.test('a backup names the copies that share an identity', async (t) => {
   await using servers = await threeServers()
   const { east, hub, mesh, visit } = servers
   const first = storeAt('realm 1')
   const { identity } = first
-  const uncheckedWith = (older: string[]) => {
+  const unchecked = () => {
     const stores = hub.saves.stores.list().map((store) => ({ ...store, identity }))
     const places = [{ from: 'realm 1', identity, isElsewhere: () => false }]
     return checkKnownStores(
-      { stores, restored: [], older_servers: older, is_current: true },
+      { stores, restored: [], older_servers: [], is_current: true },
       places.map((place) => ({ ...place, tokens: ['fresh'] })),
       [{ identity, token: 'fresh', server: 'hub' }],
     ).unchecked
   }
   await visit(east, first)
-  t.match(uncheckedWith(['old']), [/the stores of old, since a version before 0.7.0/])
+  t.same(unchecked(), [])
   await visit(east, storeAt('realm 2', identity), { player: 'alex' })
-  t.match(uncheckedWith([]), [/whether realm 1 and realm 2 are one store/])
+  t.match(unchecked(), [/whether realm 1 and realm 2 are one store/])
   mesh.crash('east')
   const moved = await mesh.start('east')
   await mesh.pass(5_000)
   await visit(moved, storeAt('moved', identity), { player: 'zuri' })
-  t.same(uncheckedWith([]), [])
+  t.same(unchecked(), [])
   t.equal(coreOf(hub).registry.parts.store.list('save-store/').length, 1)
 })
 

@@ -29,7 +29,7 @@ export function saveHandlers(saves: Saves): Handlers<typeof saveRoutes> {
           .list()
           .map(({ identity, ...store }) => ({ ...store, ...(identity && { identity }) })),
         restored: saves.stores.restored,
-        older_servers: saves.stores.olderServers,
+        older_servers: [],
         is_current: isCurrent,
       }
     },

@@ -55,7 +55,7 @@ export const saveRoutes = {
       ),
       /** The identities that restores have given. `isReplaced` tells by them which stores the mesh refuses. */
       restored: v.array(v.string()),
-      /** The members that run a version before 0.7.0, and so name no store. */
+      /** Always empty. The command of 0.10.0 requires the field. */
       older_servers: v.array(v.string()),
       /** False if no majority has answered, so that the list may lack stores. */
       is_current: v.boolean(),

@@ -821,17 +821,8 @@ export class SaveOverdueError extends SiloMeshError {
  * - 'unsaveable': a state has a value that cannot be saved.
  * - 'too-large': the named saves alone exceed what can be stored together.
  * - 'stores': their stores cannot commit together.
- * - 'older-servers': the saves are in a folder, and a member of the mesh is older than 0.8.0.
  */
-export type TogetherRefusal =
-  | 'unsaved'
-  | 'backup'
-  | 'full'
-  | 'ended'
-  | 'unsaveable'
-  | 'too-large'
-  | 'stores'
-  | 'older-servers'
+export type TogetherRefusal = 'unsaved' | 'backup' | 'full' | 'ended' | 'unsaveable' | 'too-large' | 'stores'
 
 /** The saves cannot be stored together, so `together()` has not called its callback. `retryable` depends on the reason. */
 export class TogetherRefusedError extends SiloMeshError {

@@ -51,7 +51,6 @@ export class StoreFaults {
   private disturbedJointly(store: JointStore): JointStore {
     const disturbed: JointStore = this.jointStores.get(store) ?? {
       name: store.name,
-      needsVersion: store.needsVersion,
       swapAll: (swaps, signal) => this.call('write', () => store.swapAll(swaps, signal)),
     }
     this.jointStores.set(store, disturbed)

@@ -6,7 +6,6 @@ import { TimerScope } from '../../base/util/timer-scope.js'
 import type { StrongStatus } from '../../consensus/group/strong-status.js'
 import { change } from '../../consensus/registry/attempts.js'
 import type { GoneServers } from '../../state/model/gone-servers.js'
-import { isBefore } from '../../version.js'
 import { Silences } from './core/silences.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planFences, type RetireParts } from './retire.js'
@@ -21,8 +20,6 @@ export interface DisposableServersOptions extends RetireParts {
 }
 
 const LOOK_EVERY_MS = 1_000
-/** Earlier versions would choose a disposable server to inherit or to relay what must last. */
-const FIRST_VERSION = '0.6.0'
 
 /**
  * Retires disposable servers that have fallen silent. A silent server may still run, which is harmless only because a disposable
@@ -48,12 +45,6 @@ export class DisposableServers {
     this.timers.stop()
   }
 
-  /** The members whose version keeps the option from taking effect. */
-  olderMembers(): string[] {
-    const members = [...this.options.directory.members()]
-    return members.flatMap(([server, { version }]) => (isBefore(version, FIRST_VERSION) ? [server] : []))
-  }
-
   private look(): void {
     const { environment, group } = this.options
     const status = group()
@@ -68,8 +59,7 @@ export class DisposableServers {
       hearsMajority: 2 * (heard?.length ?? 0) > voters.length,
       silent: raft ? this.silent() : new Map(),
     })
-    if (due.length > 0 && !this.isRetiring && this.olderMembers().length === 0)
-      void this.retire(due.slice(0, MAX_RETIRED_AT_ONCE))
+    if (due.length > 0 && !this.isRetiring) void this.retire(due.slice(0, MAX_RETIRED_AT_ONCE))
   }
 
   private silent(): Map<ReplicaId, number> {

@@ -14,7 +14,6 @@ import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
-import { isBefore } from '../../version.js'
 import { ADMISSIONS, type Admission } from '../gossip/core/quorum.js'
 import { HUB_WISHES, type HubWish } from '../overlay/core/ranking.js'
 
@@ -24,7 +23,7 @@ export interface MemberRecord {
   /** `ws://host:port`, or '' when it only dials. */
   readonly address: string
   readonly worlds: readonly string[]
-  /** The software version, for display only. */
+  /** The release that the server ran when it wrote this record. */
   readonly version: string
   /** The 32-byte key that identifies the server. */
   readonly publicKey: Uint8Array
@@ -34,7 +33,7 @@ export interface MemberRecord {
   readonly departed: boolean
   /** Wall time of its start. */
   readonly startedMs: number
-  /** The highest protocol version that it offers. Version 0.1.0 omits this and the following fields. */
+  /** The highest protocol version that it offers. A stored cell of 0.1.0 lacks this and the following fields. */
   readonly protocolVersion?: number
   /** Whether it wants to be a hub. Undefined if it cannot take part in tiers. */
   readonly hub?: HubWish | undefined
@@ -46,13 +45,13 @@ export interface MemberRecord {
   readonly keeper?: KeeperState | undefined
   /** Its options have lowered its role to 'member'. */
   readonly declinesVote?: boolean
-  /** The default is 'admitted'. Earlier versions omit and ignore it. */
+  /** The default is 'admitted'. */
   readonly admission?: Admission
-  /** The start of its replica in which it began to hand over. Earlier versions omit and ignore it. */
+  /** The start of its replica in which it began to hand over. */
   readonly handsOverInStart?: number
-  /** It may leave a standing report when it stops. Earlier versions omit and ignore it. */
+  /** It may leave a standing report when it stops. */
   readonly usesStandingReports?: boolean
-  /** The silence after which a disposable server has asked to be retired. Earlier versions omit and ignore it. */
+  /** The silence after which a disposable server has asked to be retired. */
   readonly retireAfterMs?: number | undefined
 }
 
@@ -60,7 +59,7 @@ const KEEPER_STATES = ['keeping', 'handing-over'] as const
 /** A keeper that is handing over its rights must be given no further ones. */
 export type KeeperState = (typeof KEEPER_STATES)[number]
 
-/** Fills the place of `settings` when further fields follow, because earlier versions accept only text there. */
+/** Fills the place of `settings` when further fields follow, because readers accept only text there. */
 const DEFAULT_SETTINGS = '{}'
 
 const MAX_ADDRESS_LENGTH = 512
@@ -135,8 +134,6 @@ export class MemberDirectory {
   private readonly present = new Map<string, MemberRecord>()
   /** The keepers among `present`, which are removed with them. */
   private readonly presentKeepers = new Map<string, MemberRecord>()
-  /** Those among `present` whose version knows no admission, which are removed with them. */
-  private readonly presentBeforeAdmission = new Set<string>()
 
   constructor(
     readonly shared: Partition,
@@ -157,11 +154,6 @@ export class MemberDirectory {
 
   keepers(): ReadonlyMap<string, MemberRecord> {
     return this.presentKeepers
-  }
-
-  /** Whether a member's version counts every joiner in its quorums. */
-  get hasMemberBeforeAdmission(): boolean {
-    return this.presentBeforeAdmission.size > 0
   }
 
   /** Whether the server has announced itself and has not departed. */
@@ -259,8 +251,7 @@ export class MemberDirectory {
   }
 
   private forget(server: string): void {
-    for (const records of [this.records, this.present, this.presentKeepers, this.presentBeforeAdmission])
-      records.delete(server)
+    for (const records of [this.records, this.present, this.presentKeepers]) records.delete(server)
   }
 
   private set(server: string, said: MemberRecord): void {
@@ -271,7 +262,5 @@ export class MemberDirectory {
     else this.present.set(server, record)
     if (record.departed || !record.keeper) this.presentKeepers.delete(server)
     else this.presentKeepers.set(server, record)
-    if (record.departed || !isBefore(record.version, '0.5.0')) this.presentBeforeAdmission.delete(server)
-    else this.presentBeforeAdmission.add(server)
   }
 }

@@ -146,9 +146,7 @@ export class MeshView {
     return binding !== undefined && !binding.isOnlyInvited
   }
 
-  /** Earlier versions count every joiner. Their quorums would not meet ours, so all do that while one of them is a member. */
   admissionOf(server: string): Admission {
-    if (this.directory.hasMemberBeforeAdmission) return 'admitted'
     return this.directory.get(server)?.admission ?? 'admitted'
   }
 

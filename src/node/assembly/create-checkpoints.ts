@@ -18,7 +18,6 @@ import { KnownStores, type KnownStoresParts } from '../../saves/stores/known-sto
 import { type AdmissionParts, StoreAdmission } from '../../saves/stores/store-admission.js'
 import { StoreLimiter } from '../../saves/stores/store-limiter.js'
 import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
-import { isBefore, VERSION } from '../../version.js'
 import { isLogConfirmed } from '../access/lend-saves.js'
 import { alertOf } from '../alert.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
@@ -135,8 +134,6 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
     heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
-    predates: (server, version) => isBefore(directory.get(server)?.version ?? VERSION, version),
-    serversBefore: (than) => serversBefore(core, than),
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
@@ -190,10 +187,6 @@ function hasUnretiredPast({ durableState, view }: NodeCore, server: string): boo
   )
 }
 
-function serversBefore({ directory, view }: NodeCore, than: string): string[] {
-  return view.otherServers().filter((server) => isBefore(directory.get(server)?.version ?? VERSION, than))
-}
-
 function storeParts(core: NodeCore): Pick<SaveParts, 'admission' | 'stores'> {
   const { config, durableState, environment, links, registry, view } = core
   const parts: AdmissionParts & KnownStoresParts = {
@@ -210,7 +203,6 @@ function storeParts(core: NodeCore): Pick<SaveParts, 'admission' | 'stores'> {
     hasLeft: ({ replica, serverId }) =>
       durableState.partitions.gone.has(replica) || view.hasDeparted(serverId),
     canWrite: () => core.groups.knowsOfGroup && core.isWritable,
-    serversBefore: (than) => serversBefore(core, than),
     isStopping: () => core.stopping !== undefined,
     hasLinkWithFeature: (feature) =>
       [...links.links.values()].some(({ remote }) => remote.features.has(feature)),

@@ -2,14 +2,11 @@ import { NotRunningError } from '../../base/model/errors.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import { MeshHold } from '../../saves/hold/mesh-hold.js'
 import { ServerHold } from '../../saves/hold/server-hold.js'
-import { isBefore, VERSION } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
-
-const FIRST_VERSION_THAT_HOLDS = '0.6.0'
 
 /** Creates both sides of the hold of a backup. */
 export function createHold(core: NodeCore): { serverHold: ServerHold; meshHold: MeshHold } {
-  const { config, directory, durableState, environment, gossip, view } = core
+  const { config, durableState, environment, gossip, view } = core
   const serverHold = new ServerHold({
     environment,
     logger: config.logger,
@@ -28,7 +25,6 @@ export function createHold(core: NodeCore): { serverHold: ServerHold; meshHold: 
     here: serverHold,
     members: () => view.knownServers(),
     stoppedMembers: core.stoppedMembers,
-    cannotHold: (server) => isBefore(directory.get(server)?.version ?? VERSION, FIRST_VERSION_THAT_HOLDS),
     linkTo: (server) => gossip.linkTo(server),
     worldsElsewhere: () => worldsElsewhere(core),
     catchUp: (servers, timeoutMs) => catchUp(core, servers, timeoutMs),

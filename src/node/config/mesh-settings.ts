@@ -2,7 +2,6 @@ import * as v from 'valibot'
 import { contentHash } from '../../base/util/content-hash.js'
 import { itemSettings } from '../../items/storage/amounts.js'
 import type { MemberRecord } from '../../mesh/membership/members.js'
-import { isBefore } from '../../version.js'
 import type { MeshNodeOptions } from './config.js'
 import { NODE_OPTIONS } from './node-options.js'
 import { snakeCase } from './option-table.js'
@@ -50,11 +49,9 @@ export function summarizeSettings(config: Required<MeshSettings>): string | unde
   return entries.length === 0 ? undefined : JSON.stringify(Object.fromEntries(entries))
 }
 
-/** Compares the members' records. Servers before 0.3 publish no settings, and are left out. */
+/** Compares the members' records. */
 export function findSettingSkews(members: ReadonlyMap<string, MemberRecord>): SettingSkew[] {
-  const summaries = [...members]
-    .filter(([, { version }]) => !isBefore(version, '0.3.0'))
-    .map(([server, { settings }]) => ({ server, summary: parseObject(settings) }))
+  const summaries = [...members].map(([server, { settings }]) => ({ server, summary: parseObject(settings) }))
   return MESH_SETTINGS.flatMap((name) => {
     const serversByValue = new Map<string, string[]>()
     for (const { server, summary } of summaries) {

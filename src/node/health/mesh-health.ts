@@ -2,7 +2,6 @@ import * as v from 'valibot'
 import type { HealthAnswer } from '../../audit/core/inquiry-messages.js'
 import { pause } from '../../base/util/deadline.js'
 import type { SaveActivity } from '../../saves/server/save-status.js'
-import { isBefore } from '../../version.js'
 import type { NodeCore } from '../node-core.js'
 import { Monitor } from '../status/monitor.js'
 import { isAway } from './absences.js'
@@ -109,10 +108,8 @@ export async function judgeMesh(
 }
 
 export async function askServers(core: NodeCore, facts: HealthFacts, isRoutine: boolean): Promise<Answers> {
-  // The check `members` reports the absent servers, and `versions` those that do not know the question.
-  const asked = facts.servers.filter(
-    (server) => !server.self && !isAway(server) && !isBefore(server.version, '0.3.0'),
-  )
+  // The check `members` reports the absent servers.
+  const asked = facts.servers.filter((server) => !server.self && !isAway(server))
   const answers = await Promise.all(asked.map(({ serverId }) => askServer(core, serverId, isRoutine)))
   return new Map(asked.map(({ serverId }, index) => [serverId, answers[index]]))
 }

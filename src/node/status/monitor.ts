@@ -222,10 +222,8 @@ export class Monitor {
   }
 }
 
-function whyNotDisposed({ config, disposableServers, strong }: NodeCore): string | undefined {
+function whyNotDisposed({ config, strong }: NodeCore): string | undefined {
   if (!config.disposable) return undefined
-  const older = disposableServers.olderMembers()
-  if (older.length > 0) return `the version of ${older.join(', ')} does not know the option`
   const isInBackend = strong.status() === undefined && config.backend !== undefined
   return isInBackend ? 'it is in no Raft group, as when the strong keys are in a backend' : undefined
 }

@@ -38,7 +38,6 @@ export function folderCutsOf(environment: Environment, store: string): FolderCut
 
 export class FolderCuts implements JointStore<FileSlot> {
   readonly name: string
-  readonly needsVersion = '0.8.0'
   /** The clean-up of old tickets in each store, which runs before this process's first cut there, and again after a failed one. */
   private readonly sweeps = new Map<string, Promise<void>>()
 

@@ -15,12 +15,7 @@ import {
   type ProbeResult,
 } from '../core/store-seniority.js'
 import type { ProbedStore, SaveKind, StoreLabel } from '../core/store-uses.js'
-import {
-  FIRST_VERSION_WITH_TOKENS,
-  STORE_LIMIT_MS,
-  type TokenService,
-  type TokenServiceParts,
-} from './token-service.js'
+import { STORE_LIMIT_MS, type TokenService, type TokenServiceParts } from './token-service.js'
 
 const CHECK_EVERY_MS = 5_000
 const LONGEST_RETRY_MS = 60_000
@@ -70,7 +65,6 @@ export class StoreComparison {
   private awaitedUntilMs = 0
   private retry: { readonly atMs: number; readonly afterMs: number } | undefined
   private timer: Timer | undefined
-  private hasWarnedOfOlder = false
 
   constructor(
     private readonly parts: ComparisonParts,
@@ -85,7 +79,7 @@ export class StoreComparison {
 
   /** Describes the checks that could not be made. Such a check causes no refusal. */
   get unchecked(): string[] {
-    return [...this.failures.values(), ...this.olderServerWarnings()]
+    return [...this.failures.values()]
   }
 
   /** Includes a store in all comparisons from now on. Its identity is unknown before a login. */
@@ -133,7 +127,6 @@ export class StoreComparison {
       this.runIfDue()
     })
     if (this.isRunning) return
-    this.warnOfOlderServers()
     const peers = new Set(this.tokenService.peers)
     for (const server of greeted.keys())
       if (!peers.has(server) || newlyLinked.has(server)) greeted.delete(server)
@@ -292,22 +285,6 @@ export class StoreComparison {
     const { message, remedy } = refusalOfCopy(disagreement)
     this.parts.logger.error({}, `${message}. ${remedy}`)
     this.onDisagreement?.()
-  }
-
-  private olderServerWarnings(): string[] {
-    const older = this.identities.size > 0 ? this.parts.serversBefore(FIRST_VERSION_WITH_TOKENS) : []
-    if (older.length === 0) return []
-    return [
-      `the stores of ${older.join(', ')} cannot be checked for being copies before an upgrade to ${FIRST_VERSION_WITH_TOKENS}`,
-    ]
-  }
-
-  private warnOfOlderServers(): void {
-    if (this.hasWarnedOfOlder) return
-    for (const text of this.olderServerWarnings()) {
-      this.hasWarnedOfOlder = true
-      this.parts.logger.warn({}, text)
-    }
   }
 
   private withStoreTimeout<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {

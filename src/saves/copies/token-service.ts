@@ -18,7 +18,6 @@ import {
   type TokenRequest,
 } from './token-messages.js'
 
-export const FIRST_VERSION_WITH_TOKENS = '0.8.0'
 /** The timeout of one call of a store. It allows for a new connection to a distant database. */
 export const STORE_LIMIT_MS = 5_000
 const GREETING_MS = 1_000
@@ -34,7 +33,6 @@ export interface TokenServiceParts {
   readonly logger: Logger
   readonly linkTo: (server: string) => { sendControl(message: Uint8Array): unknown } | undefined
   readonly heardServers: () => string[]
-  readonly serversBefore: (version: string) => string[]
 }
 
 /**
@@ -69,8 +67,7 @@ export class TokenService {
 
   /** The other servers that can be asked. */
   get peers(): string[] {
-    const older = new Set(this.parts.serversBefore(FIRST_VERSION_WITH_TOKENS))
-    return this.parts.heardServers().filter((server) => !older.has(server))
+    return this.parts.heardServers()
   }
 
   /**

@@ -22,8 +22,6 @@ export interface JointStore<Address = unknown> {
   readonly name: string
   /** The most bytes of JSON in one call of `swapAll`, if the store has a limit of its own. */
   readonly maxBytes?: number | undefined
-  /** The earliest version that other servers must run, if older ones could read half of a cut. */
-  readonly needsVersion?: string | undefined
   /** Returns why this particular save cannot be part of a cut, with the remedy, or undefined if it can. */
   whyUnsupported?(address: Address): string | undefined
   /**

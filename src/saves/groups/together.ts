@@ -63,7 +63,7 @@ function beginCounts(sessions: readonly SessionDriver[]): PlayerDeals[] {
 
 function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionDriver[]): GroupMember[] {
   const members = sessions.map((session) => groups.memberOf(session, requireJointSave(session)))
-  requireCommonStore(parts, members)
+  requireCommonStore(members)
   requireAvailable(parts)
   for (const member of members) if (!member.isInGroup) trySnapshot(member)
   // The trial snapshots have run the game's code, which may have closed a session.
@@ -95,7 +95,7 @@ function requireJointSave({ key, options, policy }: SessionDriver): JointSave {
   return refuse({ reason: 'stores', detail: `the save of ${key} cannot be stored with others: ${why}` })
 }
 
-function requireCommonStore(parts: SaveParts, members: readonly GroupMember[]): void {
+function requireCommonStore(members: readonly GroupMember[]): void {
   const { store } = members[0]!.joint
   const other = members.find(({ joint }) => joint.store !== store)
   if (other)
@@ -104,12 +104,6 @@ function requireCommonStore(parts: SaveParts, members: readonly GroupMember[]): 
       detail:
         `the save of ${members[0]!.session.key} is in ${store.name}, which cannot commit together with the store of ` +
         `${other.session.key}, ${other.joint.store.name}; make both stores from the same pool, or as folders side by side`,
-    })
-  const older = store.needsVersion === undefined ? [] : parts.serversBefore(store.needsVersion)
-  if (older.length > 0)
-    refuse({
-      reason: 'older-servers',
-      detail: `servers before version ${store.needsVersion} could load half of a deal from ${store.name}; upgrade or retire ${older.join(', ')}`,
     })
 }
 

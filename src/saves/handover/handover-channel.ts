@@ -12,7 +12,6 @@ import {
   nextRequest,
   type PendingHandover,
 } from '../core/handover.js'
-import { isClaimable } from '../core/save-mark.js'
 import { LentNotices } from '../offline/lent-notices.js'
 import type { SaveParts } from '../save-parts.js'
 import {
@@ -77,18 +76,8 @@ export class HandoverChannel {
 
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
-    const { linkTo, predates, serverId } = this.parts
+    const { serverId } = this.parts
     if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
-    if (!linkTo(request.mark.owner)) return undefined
-    if (request.mark.kind === 'remote' && predates(request.mark.owner, '0.3.0'))
-      return { status: 'busy', detail: 'it has gone back to a version before 0.3.0; upgrade it again' }
-    if (isClaimable(request.mark) && predates(request.mark.owner, '0.4.0'))
-      return { status: 'busy', detail: 'it has gone back to a version before 0.4.0; upgrade it again' }
-    if (request.step === 'fence-if-unused' && predates(request.mark.owner, '0.4.0'))
-      return {
-        status: 'busy',
-        detail: 'a version before 0.4.0 cannot tell whether the save is in use; upgrade it',
-      }
     return this.send(request.mark.owner, request, limit)
   }
 

@@ -36,7 +36,6 @@ export interface MeshHoldParts {
   /** The servers that may write, this one included. */
   readonly members: () => readonly string[]
   readonly stoppedMembers: Pick<StoppedMembers, 'isHeldHere' | 'read'>
-  readonly cannotHold: (server: string) => boolean
   readonly linkTo: (server: string) => PeerLink | undefined
   /** The worlds that this server does not host, by a server that does. */
   readonly worldsElsewhere: () => ReadonlyMap<string, string>
@@ -199,8 +198,7 @@ export class MeshHold {
 
   /** Repeats a request until it is answered. Only a release waits for a lost link, since moves are held until it arrives. */
   private async ask(server: string, request: HoldRequest, untilMs: number): Promise<HoldAnswer | Absence> {
-    const { cannotHold, here, linkTo, serverId } = this.parts
-    if (cannotHold(server)) return 'older'
+    const { here, linkTo, serverId } = this.parts
     const key = keyOf(request)
     const send = () => {
       if (server === serverId) here.answer(request, (answer) => this.requests.answered(server, key, answer))

@@ -33,13 +33,13 @@ export class LentNotices {
    * @throws SaveInUseError
    */
   async broadcast(scope: string, session: string, signal: AbortSignal): Promise<void> {
-    const { heardServers, predates, serverId: owner } = this.parts
+    const { heardServers, serverId: owner } = this.parts
     // A request names a session by the mark of a save. Ending it needs only the scope and the session id, so the
     // checkpoint is a dummy.
     const facts = { scope, madeMs: 0 }
     const checkpoint = { ...facts, text: markText(owner, facts, new Uint8Array(MARK_RANDOM_BYTES)) }
     const mark = makeSaveMark({ kind: 'embedded', owner, session, isClean: false, checkpoint })
-    const servers = heardServers().filter((server) => !predates(server, '0.7.0'))
+    const servers = heardServers()
     const answers = await Promise.all(
       servers.map((server) => this.channel.send(server, { step: 'notice', mark, offset: 0 }, { signal })),
     )

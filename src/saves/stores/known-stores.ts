@@ -55,7 +55,6 @@ const CHOSEN_PREFIX = `${PREFIX}chosen/`
 const SEAL_PREFIX = `${PREFIX}seal/`
 const FORMER_PREFIX = `${PREFIX}former/`
 const REHEARSAL_KEY = `${PREFIX}rehearsal`
-const FIRST_VERSION = '0.7.0'
 const MAX_PLACE_LENGTH = 500
 /** Well below the most operations that a transaction may have. */
 const KEYS_AT_ONCE = 32
@@ -71,7 +70,6 @@ export interface KnownStoresParts {
   readonly hasLeft: (use: Pick<StoreUse, 'replica' | 'serverId'>) => boolean
   /** Whether this server has a strong store to write to. */
   readonly canWrite: () => boolean
-  readonly serversBefore: (version: string) => string[]
   readonly isStopping: () => boolean
   /** Whether this server's directory was restored as a rehearsal. */
   readonly isRehearsal: boolean
@@ -134,11 +132,6 @@ export class KnownStores {
   /** The stores that servers which are still members have used. */
   list(): KnownStore[] {
     return storesOf(this.presentUses())
-  }
-
-  /** The members whose version is too old to record its stores. */
-  get olderServers(): string[] {
-    return this.parts.serversBefore(FIRST_VERSION)
   }
 
   /** A new store in which this server keeps chunks, although no server has opened one that a restore has brought back. */

@@ -106,10 +106,6 @@ t.test('a refusal comes before the callback, and says whether to try again', asy
   t.throws(() => give(two, three, 1, small), refusal('full', true))
   await until(two.session.save())
   t.doesNotThrow(() => give(two, three, 1, small))
-
-  const { server: newer } = await start('newer', { needsVersion: '99.0.0' })
-  const [four, five] = [await logIn('4', newer), await logIn('5', newer)]
-  t.throws(() => give(four, five, 1, newer), { ...refusal('older-servers', false), message: /hub/ })
 })
 
 t.test('a backup waits for the deals under way, and refuses new ones', async (t) => {

@@ -43,7 +43,6 @@ t.test('a verdict names every server that may not have held', async (t) => {
     judgeHold([{ server: 'x', held, released }], { ...copy, ...facts }).gaps
   const [held, lasted] = [answer('held'), answer('lasted')]
   t.same(gapsOf(held, lasted), [])
-  t.match(gapsOf('older', 'older'), [{ kind: 'server', detail: /before 0\.6\.0/ }])
   t.match(gapsOf('silent', lasted), [{ kind: 'server' }])
   t.match(gapsOf(answer('busy'), answer('lapsed')), [{ kind: 'server', detail: /another backup/ }])
   t.match(gapsOf(held, 'silent'), [{ kind: 'lapsed' }])

@@ -8,7 +8,7 @@ import { firstFew } from '../../../base/util/first-few.js'
 import type { Finding, HoldAnswer } from './hold-messages.js'
 
 /** Why a server has given no answer. */
-export type Absence = 'older' | 'unreachable' | 'silent'
+export type Absence = 'unreachable' | 'silent'
 
 /** What one server has answered to the hold, and to its release. */
 export interface Participation {
@@ -58,7 +58,6 @@ export interface CopyFacts {
 const REPEAT = 'Repeat the backup'
 const MORE_TIME = 'Repeat the backup, or raise --hold-ms'
 const ABSENCES: Readonly<Record<Absence, readonly [why: string, remedy: string]>> = {
-  older: ['runs a version before 0.6.0, which cannot hold its moves', 'Upgrade it'],
   unreachable: [
     'is down or cut off',
     'Start it, or wait if it has just started, and repeat the backup. Retire it only if it is gone for good, with `silo-mesh members retire <server>`',
