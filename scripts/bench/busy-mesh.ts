@@ -35,18 +35,8 @@ const PATIENT = { timeoutMs: 120_000 }
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
 
-/** What `silo-mesh/server` turns on with its latest `defaults`. */
-export const SERVER_OPTIONS: Partial<MeshNodeOptions> = {
-  ledger: {},
-  batchContainers: true,
-  beats: true,
-  preloadOnTake: true,
-  preloadHalf: true,
-  withholdUnsaved: true,
-  rationScarceItems: true,
-  rounds: true,
-  spareKeepers: true,
-}
+/** What `silo-mesh/server` adds to the defaults of a node. */
+export const SERVER_OPTIONS: Partial<MeshNodeOptions> = { ledger: {} }
 
 export class MeshContender implements Contender {
   private readonly server: string
@@ -192,7 +182,6 @@ export class MeshContender implements Contender {
     const session = await node.saves.open<Counts[]>(scope, {
       ...this.saves.of(scope.world),
       ...PATIENT,
-      refuseOutdated: true,
       inventory: new Map(hoppers.map(({ inventory }, hopper) => [`hopper:${hopper}`, inventory])),
       snapshot: () => slots,
       apply: (saved) => saved?.forEach((counts, hopper) => void hoppers[hopper]!.apply(counts)),

@@ -11,7 +11,7 @@ type System = (typeof SYSTEMS)[number]
 type Settings = ReturnType<typeof settingsOf>
 type Rows = Partial<Record<System, Partial<Record<Supply, Figures>>>>
 
-const SYSTEMS = ['central', 'rationed', 'unrationed'] as const
+const SYSTEMS = ['central', 'mesh'] as const
 /** With plenty, only the cost is of interest, and a minute shows it. */
 const MOST_SECONDS_OF_PLENTY = 60
 const COLUMNS: readonly (keyof Figures)[] = [
@@ -72,9 +72,7 @@ async function measure(system: System, supply: Supply, settings: Settings): Prom
   const seconds = supply === 'plenty' ? Math.min(settings.seconds, MOST_SECONDS_OF_PLENTY) : settings.seconds
   globalThis.gc?.()
   await using logistics =
-    system === 'central'
-      ? new CentralPool(floor, settings.roundTripMs)
-      : await startMesh(floor, { ...settings, isRationed: system === 'rationed' })
+    system === 'central' ? new CentralPool(floor, settings.roundTripMs) : await startMesh(floor, settings)
   return await runFactory(floor, logistics, { ...settings, seconds })
 }
 
@@ -87,11 +85,9 @@ function reportRatios(rows: Rows, report: Report): Record<string, Record<string,
     ratios[label] = { bytes: bytes!, frames: frames!, cpu: cpu! }
     report.line(`${label}: ${bytes} times the bytes, ${frames} times the frames, ${cpu} times the CPU`)
   }
-  for (const system of ['rationed', 'unrationed'] as const) {
-    compare(`${system}, scarce against plenty`, rows[system]?.scarce, rows[system]?.plenty)
-    for (const supply of namesOf(SUPPLIES))
-      compare(`${system} against central, ${supply}`, rows[system]?.[supply], rows.central?.[supply])
-  }
+  compare('mesh, scarce against plenty', rows.mesh?.scarce, rows.mesh?.plenty)
+  for (const supply of namesOf(SUPPLIES))
+    compare(`mesh against central, ${supply}`, rows.mesh?.[supply], rows.central?.[supply])
   return ratios
 }
 

@@ -16,8 +16,8 @@ type Figures = ReturnType<typeof figuresOf>
  * minutes, a repair, and a count of every item. The store answers at once. The dormant rows first let 20,000 vaults of 15 kinds fall
  * asleep, and each visit then uses one of them.
  *
- * The options are two keepers, `beats`, `preloadOnTake`, `withholdUnsaved` and `outlastDisk` as in `startServer`,
- * the take-over of `PLAYER_OPTIONS`, and `role: 'member'` for the three servers that go in `three_off` and
+ * The options are two keepers, the take-over that players have by default, and
+ * `role: 'member'` for the three servers that go in `three_off` and
  * `matches_end`. With them, the match servers depart, and the two servers of `containers_lost` are disposable; nobody intervenes there for
  * four minutes. In `rolling_restart` each server is off for 20 seconds, and the next stops as soon as it is ready.
  *
@@ -31,7 +31,7 @@ export const week: Benchmark = {
     rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
     seeds: 'the seeds to play them with (default: 1,2,3)',
     options: 'with or without (default: both)',
-    preload: 'when vaults are preloaded: take, half, never, window or login (default: take)',
+    preload: 'when vaults are preloaded: take, never, window or login (default: take)',
   },
   async run({ flags, report }) {
     const names = rowsOf(flags.rows ?? 'awake,dormant')

@@ -44,7 +44,7 @@ t.test('a factory that doubles an item is found out', async (t) => {
 t.test('every way feeds the machines of a mesh, with an exact count', async (t) => {
   for (const way of Object.keys(WAYS) as (keyof typeof WAYS)[]) {
     const floor = buildFloor({ ...SMALL, machines: 'recipes', supply: 'plenty' })
-    await using mesh = await startMesh(floor, { way, isRationed: false, roundTripMs: 20, seed: 1 })
+    await using mesh = await startMesh(floor, { way, roundTripMs: 20, seed: 1 })
     const { demand_met, kb_per_s } = await runFactory(floor, mesh, { warmUpSeconds: 5, seconds: 10 })
     t.ok(demand_met > 0.9 && kb_per_s > 0, `${way}: ${demand_met} of the demand met`)
   }
@@ -55,8 +55,8 @@ t.test('the command prints the rows that it is asked for, and refuses unknown va
   const factory = (flags: string) =>
     promisify(execFile)(process.execPath, [program, 'factory', ...flags.split(' ')])
   const small = '--json --servers 3 --kinds 1 --warm 2 --seconds 5 --supply scarce'
-  const { ratios, rows } = JSON.parse((await factory(`${small} --systems central,unrationed`)).stdout)
-  t.same(Object.keys(rows), ['central', 'unrationed'])
-  t.ok(ratios['unrationed against central, scarce'].bytes > 1)
+  const { ratios, rows } = JSON.parse((await factory(`${small} --systems central,mesh`)).stdout)
+  t.same(Object.keys(rows), ['central', 'mesh'])
+  t.ok(ratios['mesh against central, scarce'].bytes > 1)
   await t.rejects(factory('--way belts'), { code: 64, stderr: /belts is none of hoppers/ })
 })

@@ -10,7 +10,7 @@ t.test('the frames of 17 light servers do not grow', async (t) => {
   const setup = {
     servers: 17,
     game: 'light',
-    system: '0.10',
+    system: 'links',
     isFull: false,
     warmUpSeconds: 3,
     seconds: 2,

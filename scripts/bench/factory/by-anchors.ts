@@ -1,11 +1,10 @@
 import type { Storage } from '../../../src/index.js'
 import type { Box } from './floor.js'
-import { nodeOptions } from './rationing.js'
 import { createForEach, createPoolAnchor, depositHarvest, placeOf, transferRate, type Way } from './way.js'
 
 /** Each machine works from a small storage of its own world, which a transfer between anchors fills from the pool. */
-export const byAnchors: Way = async ({ isRationed, mesh, options, site }) => {
-  const node = await mesh.start(site.id, { ...options, ...nodeOptions(isRationed) })
+export const byAnchors: Way = async ({ mesh, options, site }) => {
+  const node = await mesh.start(site.id, options)
   return {
     node,
     async connect() {

@@ -2,14 +2,13 @@
 
 import type { Container, MeshNode } from '../../../src/index.js'
 import { boxOf, Farm, type Machine, type Site } from './floor.js'
-import { nodeOptions, serverOptions } from './rationing.js'
 import { createForEach, createPoolAnchor, placeOf, transferRate, type Way } from './way.js'
 
 type Block = Farm | Machine
 
 /** Containers that are never saved. */
-export const byHoppers: Way = async ({ isRationed, mesh, options, site }) => {
-  const node = await mesh.start(site.id, { ...options, ...nodeOptions(isRationed), batchContainers: true })
+export const byHoppers: Way = async ({ mesh, options, site }) => {
+  const node = await mesh.start(site.id, options)
   return {
     node,
     async connect() {
@@ -21,11 +20,10 @@ export const byHoppers: Way = async ({ isRationed, mesh, options, site }) => {
 }
 
 /** `startServer` with one chunk on each server. A farm's insertions are withheld until its chunk is saved. */
-export const byChunks: Way = async ({ isRationed, mesh, options, site }) => {
+export const byChunks: Way = async ({ mesh, options, site }) => {
   const blocks = blocksOf(site)
   const server = await mesh.startServer(site.id, {
     ...options,
-    ...serverOptions(isRationed),
     player: { create: () => ({}), inventory: (bag) => bag },
     chunk: {
       create: () => Object.fromEntries(blocks.map((_, number) => [`b${number}`, {}])),

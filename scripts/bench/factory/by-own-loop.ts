@@ -2,22 +2,21 @@
 
 import type { MachineOption, Storage } from '../../../src/index.js'
 import type { Ingredient, Machine } from './floor.js'
-import { nodeOptions, takeOptions } from './rationing.js'
 import { depositHarvest, POOL, type Way } from './way.js'
 
 /** Gives a machine what the pool has for it. The options name the machine. */
-type Feed = (pool: Storage, machine: Machine, options: MachineOption | undefined) => Promise<void> | void
+type Feed = (pool: Storage, machine: Machine, options: MachineOption) => Promise<void> | void
 
 /** The machines are fed a tick after the farms have deposited. */
 const TICK_MS = 17
 
 function ownLoop(feed: Feed, feedsPerCycle = 1): Way {
-  return async ({ isRationed, mesh, options, site }) => {
-    const node = await mesh.start(site.id, { ...options, ...nodeOptions(isRationed) })
+  return async ({ mesh, options, site }) => {
+    const node = await mesh.start(site.id, options)
     const pool = node.storage(POOL)
     const feedAfter = async (ms: number) => {
       await mesh.after(ms)
-      await Promise.all(site.machines.map((each) => feed(pool, each, takeOptions(isRationed, each.name))))
+      await Promise.all(site.machines.map((each) => feed(pool, each, { machine: each.name })))
     }
     const delays = Array.from(
       { length: feedsPerCycle },

@@ -18,7 +18,6 @@ export const WAYS = {
 
 export interface MeshSettings {
   readonly way: keyof typeof WAYS
-  readonly isRationed: boolean
   readonly roundTripMs: number | undefined
   readonly seed: number
 }
@@ -30,7 +29,7 @@ const SETTLE_MS = 2_000
 
 /** Starts a journalled server for each site. The first is the keeper, and has the stock. */
 export async function startMesh(floor: Floor, settings: MeshSettings): Promise<Logistics> {
-  const { isRationed, roundTripMs, seed, way } = settings
+  const { roundTripMs, seed, way } = settings
   const mesh = new TestMesh({
     seed,
     databaseMs: DATABASE_MS,
@@ -46,7 +45,7 @@ export async function startMesh(floor: Floor, settings: MeshSettings): Promise<L
   const servers = new Map<Site, Started>()
   for (const site of floor.sites) {
     const options = { worlds: [site.id], kind: servers.size === 0 ? 'keeper' : 'game' } as const
-    servers.set(site, await WAYS[way]({ mesh, site, isRationed, options }))
+    servers.set(site, await WAYS[way]({ mesh, site, options }))
   }
   const nodes = [...servers.values()].map(({ node }) => node)
   const pools = nodes.map((node) => node.storage(POOL))

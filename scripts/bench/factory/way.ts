@@ -9,7 +9,6 @@ export const POOL = 'pool'
 export interface Host {
   readonly mesh: TestMesh
   readonly site: Site
-  readonly isRationed: boolean
   readonly options: TestNodeOptions
 }
 

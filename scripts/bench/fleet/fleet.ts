@@ -8,7 +8,7 @@ import { playOnProcesses } from './on-processes.js'
 import { type Case, GAMES, KEEPERS, type Outcome, ROLES, SYSTEMS, type Usage } from './setup.js'
 
 const DEFAULT_SIZES = '10,17,30,50,100'
-const DEFAULT_SYSTEMS = '0.9,0.10'
+const DEFAULT_SYSTEMS = 'links'
 /** The first takes borrow whole vaults. Real processes also have to compile their code, and a full state has as long for its many vaults. */
 const WARM_UP_SECONDS = { virtual: 3, real: 20 } as const
 const MAX_HEAP_FLAG = '--max-old-space-size=12000'

@@ -14,9 +14,9 @@ export const GAMES = {
 } as const
 
 export const SYSTEMS = {
-  '0.9': "links, with defaults: '0.9'",
-  '0.10': "links, with defaults: '0.10'",
-  worlds: "the same, with each server's machines in a world that one keeper also hosts",
+  links: 'links',
+  'no-rounds': 'links, with rounds: false',
+  worlds: "links, with each server's machines in a world that one keeper also hosts",
   redis: 'a Redis backend that syncs once a second, in place of links',
   nats: 'a NATS backend with JetStream files, in place of links',
 } as const
@@ -83,7 +83,7 @@ export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions>
   )
   return {
     ...SERVER_OPTIONS,
-    ...(setup.system === '0.9' && { rationScarceItems: false, rounds: false, spareKeepers: false }),
+    ...(setup.system === 'no-rounds' && { rounds: false }),
     ...(setup.system === 'worlds' && { worlds: hosted.map(worldOf) }),
     ...(setup.tiersAbove !== undefined && { tiersAbove: setup.tiersAbove }),
     kind: isKeeper ? 'keeper' : 'game',

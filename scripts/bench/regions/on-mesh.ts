@@ -12,7 +12,6 @@ export type MeshSettings = Omit<ServerOptions, 'player' | 'chunk'>
 export async function gameOnMesh(settings: MeshSettings): Promise<Game> {
   const server = await startServer({
     ...settings,
-    defaults: '0.10',
     player: { create, inventory: ({ bag }) => bag },
     control: false,
     logger: false,

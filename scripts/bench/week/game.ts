@@ -64,7 +64,7 @@ export class Game {
       read: (context) => reachStore().read(context),
       write: (save, context) => reachStore().write(save, context),
       kit: this.kits.get(player),
-      tuning: { ...(hasOptions && RECOMMENDED), ...options },
+      tuning: { ...(hasOptions ? RECOMMENDED : { takeOverAfterMs: undefined }), ...options },
     })
     return { items: state.items, session }
   }

@@ -19,8 +19,8 @@ const MEAN_STAY_MS = 30_000
 const RETRY_LOGIN_MS = 2_000
 const WINDOW_MS = 2_000
 
-/** When a player's vault is preloaded: by `preloadOnTake` without or with `preloadHalf`, or else never, while its window is open for a move, or throughout the stay. */
-export const PRELOADS = ['take', 'half', 'never', 'window', 'login'] as const
+/** When a player's vault is preloaded: by `preloadOnTake`, or else never, while its window is open for a move, or throughout the stay. */
+export const PRELOADS = ['take', 'never', 'window', 'login'] as const
 export type Preloads = (typeof PRELOADS)[number]
 
 /** What all players share. */

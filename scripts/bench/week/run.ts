@@ -32,8 +32,7 @@ export async function runEvent(
     disposable,
     members,
     permanent,
-    preloadOnTake: preloads === 'take' || preloads === 'half',
-    preloadHalf: preloads === 'half',
+    preloadOnTake: preloads === 'take',
     ...(gameless && { gameless }),
   })
   const { mesh } = servers

@@ -19,9 +19,7 @@ export interface Layout {
   readonly disposable?: readonly string[]
   /** The permanent servers that have no game. If there are any, they are the keepers. */
   readonly gameless?: readonly string[]
-  /** By default a planned network has this option on, as in `startServer`. */
   readonly preloadOnTake?: boolean
-  readonly preloadHalf?: boolean
 }
 
 /** The game servers of one run, as their operator and the players' proxy see them. */
@@ -62,19 +60,13 @@ export class Servers {
   }
 
   async start(name: string): Promise<void> {
-    const { gameless, members, permanent, preloadHalf = false, preloadOnTake = true } = this.layout
+    const { gameless, members, permanent, preloadOnTake = true } = this.layout
     const peers = permanent.filter((other) => other !== name).map((other) => `ws://${other}:${PORT}`)
     const node = await this.mesh.start(name, {
       listen: { host: name, port: PORT },
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
-      ...(this.hasOptions && {
-        beats: true,
-        preloadHalf,
-        outlastDisk: true,
-        preloadOnTake,
-        withholdUnsaved: true,
-      }),
+      preloadOnTake,
       ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
       ...(this.hasOptions && members.includes(name) && { role: 'member' }),
       ...(this.isDisposable(name) && { disposable: true }),
