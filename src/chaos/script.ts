@@ -128,10 +128,8 @@ export interface Chaos {
    * Cuts `others` off from the rest, and runs a copy of the server on their side. Each server can be cloned once.
    */
   clone(server: string, others: readonly string[]): Fault
-  /** Stops the server, and restarts it with the current protocol version when the fault ends. */
+  /** Stops the server, and restarts it with this package when the fault ends. */
   upgrade(server: string): Fault
-  /** Stops the server, and restarts it with the previous protocol version when the fault ends. It stays this build, since an older one cannot open its directory. */
-  downgrade(server: string): Fault
   /** Kills the server of `--backend` with SIGKILL. It restarts when the fault ends. */
   killBackend(): Fault
   /** Suspends the server of `--backend` with SIGSTOP until the fault ends. */
@@ -157,12 +155,10 @@ export interface Scenario {
   /** What happens, in a few words. */
   readonly title: string
   /**
-   * What the scenario requires: `--backend`, `--namespace`, or links, which rules out `--backend`. `--all` skips
-   * scenarios whose requirement is not met.
+   * What the scenario requires: `--backend`, `--namespace`, `--previous`, or links, which rules out `--backend`. `--all` skips
+   * scenarios whose requirement is not met. With `'previous'`, all servers start from that package, and have no players.
    */
-  readonly needs?: 'links' | 'backend' | 'namespace'
-  /** Whether all servers start with the previous protocol version. */
-  readonly startsPrevious?: boolean
+  readonly needs?: 'links' | 'backend' | 'namespace' | 'previous'
   /** Whether the mesh forms tiers however small it is. It has edges from four servers on. */
   readonly hasTiers?: boolean
   /** The players' `callbackTimeoutMs`, so that a short fault of the store can outlast it. The default is the library's. */
@@ -171,9 +167,9 @@ export interface Scenario {
   readonly oldVaults?: number
   /** Whether the old vaults are packed however few they are. The run then fails if a successor does not copy the packs. */
   readonly copiesPacks?: boolean
-  /** Whether the servers answer the `silo-mesh` command, and lend it their saves. They then leave stranded saves for a backup to reconcile. */
+  /** Whether the servers answer the `silo-mesh` command, and lend it their saves. */
   readonly takesBackups?: boolean
-  /** Whether each server is a `MeshNode` with stores and sessions of its own. By default `startServer` makes it, with the latest `defaults`. */
+  /** Whether each server is a `MeshNode` with stores and sessions of its own. By default `startServer` makes it. */
   readonly assemblesByHand?: boolean
   /** Plays the script. When this is called, the mesh is running and its clients are working. */
   run(chaos: Chaos): Promise<void>

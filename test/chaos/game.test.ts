@@ -1,16 +1,9 @@
 import t from 'tap'
 import { silentLogger } from '../../src/base/model/logger.js'
-import { LATEST_DEFAULTS } from '../../src/chaos/players/described-game.js'
 import { COIN } from '../../src/chaos/players/habits.js'
 import { HOPPER_STOCK } from '../../src/chaos/players/hopper-chunk.js'
 import { startGame } from '../../src/chaos/players/start-game.js'
-import { coreOf } from '../../src/node/internals.js'
-import { describeMissedDefaults } from '../../src/server/defaults.js'
 import { temporaryDirectory } from '../cli/harness.js'
-
-t.test('the scenarios adopt every better default', async (t) => {
-  t.equal(describeMissedDefaults(LATEST_DEFAULTS), undefined)
-})
 
 for (const assemblesByHand of [false, true])
   t.test(
@@ -34,7 +27,6 @@ for (const assemblesByHand of [false, true])
       )
       try {
         await game.node.ready
-        t.equal(coreOf(game.node).config.withholdUnsaved, !assemblesByHand)
         const point = { login: 'first', gift: 0 }
         const { session } = await game.logIn('ann', async (state) => {
           state.point = point

@@ -150,11 +150,7 @@ export class MeshChaos implements Chaos {
   }
 
   upgrade(server: string): Fault {
-    return this.fault(processes.changeVersion(this.stage, server, 'upgraded'))
-  }
-
-  downgrade(server: string): Fault {
-    return this.fault(processes.changeVersion(this.stage, server, 'downgraded'))
+    return this.fault(processes.upgrade(this.stage, server))
   }
 
   loadChunk(server: string): Promise<void> {

@@ -66,7 +66,7 @@ export class PlayerProxy {
       saves,
       created,
       silentMs: RECOMMENDED.takeOverSilentAfterMs,
-      ...(!this.stage.cast.assemblesByHand && { unsavedStayMs: UNSAVED_STAY_MS }),
+      unsavedStayMs: UNSAVED_STAY_MS,
       ...(this.chunkHost && { chunk: CHUNK }),
     }
   }

@@ -29,7 +29,7 @@ export function runScenario(
     module: moduleBeside(import.meta.url, '../servers/server-process'),
     counted: 'operations',
     // An older package may lack what the players use.
-    hasPlayers: !(scenario.startsPrevious && options.previous),
+    hasPlayers: scenario.needs !== 'previous',
     callbackTimeoutMs: scenario.callbackTimeoutMs,
     assemblesByHand: scenario.assemblesByHand,
     takesBackups: scenario.takesBackups,
@@ -38,8 +38,8 @@ export function runScenario(
   }
   return onStage(context, cast, options, async (stage) => {
     const { progress } = stage
-    if (scenario.startsPrevious)
-      for (const server of stage.servers.values()) server.previous = options.previous ?? ''
+    if (scenario.needs === 'previous')
+      for (const server of stage.servers.values()) server.previous = options.previous
     for (const server of stage.servers.values()) server.hasTiers = scenario.hasTiers === true
     await progress.step(`${options.servers} servers start`, () => stage.open())
     const chaos = new MeshChaos(stage)

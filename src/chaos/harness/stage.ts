@@ -64,7 +64,7 @@ export interface StageOptions {
   readonly backend?: string
   /** The type of a private database for the players' saves, which are in a folder otherwise. */
   readonly saves?: DatabaseType
-  /** The directory of a built package that speaks the previous protocol version. */
+  /** The directory of a built package of the previous release. */
   readonly previous?: string
 }
 

@@ -99,7 +99,6 @@ async function openChunk(
     {
       ...chunks.of(CHUNK),
       ...options,
-      refuseOutdated: true,
       autosaveMs: 30_000,
       inventory: containers,
       snapshot: () => state,

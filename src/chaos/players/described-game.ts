@@ -1,6 +1,5 @@
 import type { MeshNodeOptions } from '../../node/config/config.js'
 import type { ArchivingSaveStores } from '../../save-stores/save-stores.js'
-import type { DefaultsVersion } from '../../server/defaults.js'
 import type { GameServer } from '../../server/game-server.js'
 import { DEFAULT_CONNECTIONS } from '../../server/places/save-place.js'
 import { startServer } from '../../server/start-server.js'
@@ -9,8 +8,6 @@ import { CHUNK, containersOf, HOPPER_STOCK, HopperChunk, type Hoppers } from './
 import { accepting, containerOf, type LoggedIn, type LoginOptions, type PlayerState } from './log-in.js'
 import type { StoreFaults } from './store-faults.js'
 
-export const LATEST_DEFAULTS: DefaultsVersion = '0.10'
-
 /** Starts a server as the manual teaches. */
 export async function startDescribedGame(
   options: MeshNodeOptions,
@@ -18,7 +15,6 @@ export async function startDescribedGame(
   store: StoreFaults,
 ): Promise<ChaosGame> {
   const server = await startServer<PlayerState, Hoppers>({
-    defaults: LATEST_DEFAULTS,
     // A run has only two keepers, and its Raft group has to survive the loss of one.
     role: 'voter',
     ...options,
@@ -30,8 +26,6 @@ export async function startDescribedGame(
     },
     chunk: { create: () => ({ input: HOPPER_STOCK, output: {} }), inventories: containersOf },
     control: takesBackups,
-    // The backups are to meet saves that nothing has reconciled yet.
-    reconcileAtStart: !takesBackups,
     // The harness configures and ends the process, even that of a retired server.
     variables: {},
     stopOnSignal: false,

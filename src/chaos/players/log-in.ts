@@ -10,7 +10,6 @@ import { addItems, type Items, type SavePoint } from '../core/history/plays.js'
 export const RECOMMENDED = {
   takeOverAfterMs: 2_000,
   takeOverSilentAfterMs: 60_000,
-  refuseOutdated: true,
 } as const
 
 /** What the game saves of a player. */

@@ -9,7 +9,6 @@ const KEYS: OptionNames<Scenario> = {
   name: true,
   title: true,
   needs: true,
-  startsPrevious: true,
   hasTiers: true,
   callbackTimeoutMs: true,
   oldVaults: true,

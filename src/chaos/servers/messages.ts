@@ -27,10 +27,7 @@ export interface StartParams {
   readonly routes: Readonly<Record<string, string>>
   /** The backend that replaces the links, with the address of a proxy. */
   readonly backend?: BackendSettings
-  /**
-   * If set, the server speaks the previous protocol version, using the package in this directory or, for '', this
-   * package.
-   */
+  /** The directory of the built package that the server runs in place of this one. */
   readonly previous?: string | undefined
   /** Whether tiers begin at three servers, with at most three voters, so that a small mesh has edges. */
   readonly hasTiers?: boolean

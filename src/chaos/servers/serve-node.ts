@@ -1,7 +1,6 @@
 import { DEFAULT_TUNING } from '../../base/model/tuning.js'
 import type { Environment } from '../../base/ports/environment.js'
 import type { MeshNodeOptions } from '../../node/config/config.js'
-import { NODE_OPTIONS } from '../../node/config/node-options.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { machineMs } from '../../platform/machine-time.js'
 import { createRealEnvironment } from '../../platform/real-environment.js'
@@ -224,7 +223,7 @@ function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
 }
 
 async function nodeOptions(params: StartParams, environment: RoutedEnvironment): Promise<MeshNodeOptions> {
-  const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend, previous } = params
+  const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend } = params
   return {
     clusterId,
     serverId,
@@ -234,13 +233,10 @@ async function nodeOptions(params: StartParams, environment: RoutedEnvironment):
       ? { backend }
       : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
-    // An earlier package would refuse these options.
-    ...(params.hasTiers && !previous && { rounds: true, spareKeepers: true }),
     ...(params.isKeeper && { keeper: true }),
     ...(params.isMember && { role: 'member' }),
     ...(params.added === 'member' && { standingReport: true }),
     ...(params.added === 'disposable' && { disposable: true, retireAfterMs: RETIRE_AFTER_MS }),
-    ...(previous === '' && { protocolVersion: NODE_OPTIONS.protocolVersion.default - 1 }),
     environment,
     logger: await createLogger(processContext(), 'error', 'text'),
   }

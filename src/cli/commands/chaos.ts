@@ -70,10 +70,7 @@ function addRun(chaos: Command, context: CommandContext, setExitCode: (code: num
       ]),
     )
     .addOption(savesOption())
-    .option(
-      '--previous <directory>',
-      'a built package for upgrades to start from (default: this one, limited to the protocol before)',
-    )
+    .option('--previous <directory>', 'the built package of the previous release, for upgrades to start from')
     .option('--namespace', 'run in a network namespace, where the kernel can drop packets (Linux)')
   addJson(command).addHelpText(
     'after',
@@ -86,8 +83,8 @@ verdict comes from this history alone. Exit code 0: all is well. 1: something is
 
 Every few seconds each player changes servers, half of the time without logging out first. After a kill, clients retry
 with the same operation ids. Scenarios that disturb the store of saves set callbackTimeoutMs to three seconds, so that a
-short outage outlasts it. --all skips the scenarios that do not fit the other options. With --previous, the scenario
-rolling-upgrade runs without players or keepers. A timeline marks the sides of a split as A and B.`,
+short outage outlasts it. --all skips the scenarios that do not fit the other options. The scenario rolling-upgrade
+needs --previous, and runs without players or keepers. A timeline marks the sides of a split as A and B.`,
   )
   command.action(async (names: string[], { all = false, json = false, ...options }: RunCommandOptions) => {
     if (all === names.length > 0) throw new UsageError('name one or more scenarios, or give --all')

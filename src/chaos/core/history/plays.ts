@@ -114,6 +114,6 @@ export interface PlayerFacts {
   readonly chunk?: string
   /** How long a silent server keeps a save. After that, the game has chosen to treat it as crashed. */
   readonly silentMs: number
-  /** How long a player who cannot be saved stays on a server whose disk is full. Absent if the game has no `outlastDisk`. */
+  /** How long a player who cannot be saved stays on a server whose disk is full. */
   readonly unsavedStayMs?: number
 }

@@ -14,9 +14,9 @@ export function stop(stage: Stage, servers: Names): FaultRecipe {
   return gone(stage, `${theyAre(servers)} stopped and started again`, servers, (server) => server.stop())
 }
 
-export function changeVersion(stage: Stage, name: string, to: 'upgraded' | 'downgraded'): FaultRecipe {
-  return gone(stage, `${name} is ${to}`, [name], (server) => {
-    server.previous = to === 'upgraded' ? undefined : ''
+export function upgrade(stage: Stage, name: string): FaultRecipe {
+  return gone(stage, `${name} is upgraded`, [name], (server) => {
+    server.previous = undefined
     return server.stop()
   })
 }
