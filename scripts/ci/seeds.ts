@@ -10,9 +10,9 @@ export const COVERING = wordsOf(`
   copy-hunt:12 older-copy-hunt:3 lock-hunt:16 checkpoints:4 crossings:4 last-holder-hunt:3 backends:14 distant:2
   moves:4 worlds:9 world-hunt:2 rollbacks:4 checkpoints+keepers:3 saves+keepers:2 take-overs+keepers:2
   backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:8
-  older-releases:2 disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
+  disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
   withdrawals+beats:2 fair+beats:2 containers+beats:2 backups+beats:2 histories+beats:1
-  older-releases+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
+  ageing+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
   crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2 deals+sick:3

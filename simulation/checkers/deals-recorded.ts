@@ -21,7 +21,7 @@ export async function requireNothingToRestore(
   for (const { id } of new Set([...restorable.slice(1, 2), ...restorable.slice(-1)])) {
     const { changes, deals, uncovered } = await node.players.planRestore(player, {
       to: id,
-      saves: { ...saves, keepsDeals: true },
+      saves,
     })
     if (deals.length > 0) run.checked('G6')
     // A crash may lose the line of a move that ends as a correction, but not that of a stored deal (G8). Ore leaves a player only in deals.

@@ -1,18 +1,18 @@
 import { partitionOfWorld, SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import type { StoredSave } from '../../src/saves/save-options.js'
+import { type MemorySave, sumOfDebts } from '../run/memory-save.js'
 
 /** The storage in which buyers place their orders. */
 export const SHOP = 'shop'
 /** What a buyer owns at the first login. */
-export const STARTING_ITEMS = 1_000n
+export const STARTING_ITEMS = 1_000
 
 /** The state in a buyer's save. */
 export interface Purse {
-  readonly items: bigint
+  items: number
   /** The number of the first order that has not been placed. */
-  readonly next: number
+  next: number
 }
 
 /** A player who places numbered orders for an item of their own, and so repeats the ids of those that a save forgets. */
@@ -20,7 +20,7 @@ export interface Buyer {
   readonly name: string
   readonly item: string
   readonly world: string | undefined
-  stored: StoredSave<Purse> | undefined
+  readonly save: MemorySave<Purse>
   /** The number of orders that have ever been attempted. */
   attempted: number
   /** Bounds on how many of the items others have taken from the shop. */
@@ -36,14 +36,15 @@ export function orderId({ name }: Buyer, number: number): string {
  * (U3). Returns the first fault, which may still go away while the mesh settles.
  */
 export function faultOfBuyer(buyer: Buyer, node: MeshNode): string | undefined {
-  const { attempted, item, name, stored, taken, world } = buyer
+  const { attempted, item, name, save, taken, world } = buyer
   const core = coreOf(node)
   const partition = core.partition(world === undefined ? SHARED_PARTITION : partitionOfWorld(world))
   if (!partition) return undefined
   const where = `on ${node.identity.serverId}`
-  const { items, next } = stored?.state ?? { items: STARTING_ITEMS, next: 0 }
+  const { debts, state } = save.contents ?? { state: { items: STARTING_ITEMS, next: 0 }, debts: [] }
+  const [items, next] = [state.items + sumOfDebts(debts), state.next]
   const inShop = node.storage(SHOP, world === undefined ? {} : { world }).quantity(item)
-  const missing = STARTING_ITEMS - items - inShop
+  const missing = BigInt(STARTING_ITEMS - items) - inShop
   if (missing < taken.least || missing > taken.most)
     return `${where}, ${name} has ${items} and the shop ${inShop}, after others took ${taken.least} to ${taken.most}`
   for (let number = 0; number < attempted; number++) {

@@ -204,7 +204,6 @@ export const EXPECTED = {
     'consumer blocked': 'must occur',
     'consumer dead': 'must occur',
     'consumer cut off': 'must occur',
-    'server without rationing': 'must occur',
     departure: 'must occur',
     retirement: 'must occur',
   },

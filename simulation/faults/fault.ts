@@ -63,7 +63,7 @@ export type Fault = At &
 
 export type FaultKind = Fault['kind']
 
-/** Only the runs with `outlastDisk` have these faults. A low disk merely reports that it has little space. */
+/** Only the runs with the suffix `+sick` have these faults. A low disk merely reports that it has little space. */
 export interface SickDisk {
   readonly kind: 'sick-disk'
   readonly server: number

@@ -6,7 +6,7 @@ import { slowDisks } from './conditions.js'
 import type { Mutant } from './mutant.js'
 
 function allBusy({ names }: RunOptions): Partial<RunOptions> {
-  return { beats: { servers: [...names.keys()], busyMoves: 0 }, durability: names.map(() => 'group') }
+  return { beats: { without: [], busyMoves: 0 }, durability: names.map(() => 'group') }
 }
 
 const withBeats = { withinSeeds: 8, weather: NO_FAULTS, replaceOptions: allBusy } as const

@@ -42,7 +42,7 @@ export const containerMutants: readonly Mutant[] = [
     ...common,
     name: 'a-sum-includes-moves-that-its-save-lacks',
     invariant: 'G7',
-    replaceOptions: ({ names }) => ({ batchingServers: [...names.keys()] }),
+    replaceOptions: () => ({ withoutBatching: [] }),
     apply(run) {
       run.override(HeldLines.prototype, 'sumBelow', (original) => {
         return function (scope) {

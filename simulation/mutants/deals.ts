@@ -71,8 +71,9 @@ export const dealMutants: readonly Mutant[] = [
     name: 'a-restore-returns-what-was-used-up',
     apply: (run) =>
       run.override(Players.prototype, 'restore', (restore) => {
-        return function (this: Players, id, options) {
-          return restore.call(this, id, { ...options, saves: { ...options.saves, withholdsExcess: false } })
+        return async function (this: Players, id, options) {
+          const { excess } = await this.planRestore(id, options)
+          return restore.call(this, id, { acceptItems: excess.map(({ item }) => item), ...options })
         }
       }),
   },

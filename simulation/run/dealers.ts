@@ -46,7 +46,7 @@ export function dealersOf(run: Run): Dealers {
   return dealers.get(run)!
 }
 
-/** Whether some players cheat, against servers that all have the defaults of 0.9. */
+/** Whether some players cheat. */
 export function hasCheats({ options }: Run): boolean {
   return options.workload === 'cheats'
 }

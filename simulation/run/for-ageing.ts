@@ -88,8 +88,8 @@ export function forAgeing(options: RunOptions, random: SeededRandom): RunOptions
   }
 }
 
-/** Adds what came after the release that `withOlderReleases` imitates: disposable servers, deals, and the operator's tools. */
-export function withNewerFeatures(options: RunOptions, random: SeededRandom): RunOptions {
+/** Adds disposable servers, deals, and the operator's tools. */
+export function withFeatures(options: RunOptions, random: SeededRandom): RunOptions {
   const share = random.pick([0, 0.3, 0.8])
   const servers = options
     .nonVoters!.filter((server) => !options.core.includes(server) && options.durability[server] !== 'memory')
@@ -110,16 +110,4 @@ export function deskOptions({ maxClockDrift, maxWallOffsetMs }: RunOptions): Par
     maxWallOffsetMs: Math.min(maxWallOffsetMs, 100),
     maxClockDrift: Math.min(maxClockDrift, 0.000_1),
   }
-}
-
-/** The lasting members all leave standing reports. One or two voters run an older release, and so may the servers of matches. */
-export function withOlderReleases(options: RunOptions, random: SeededRandom): RunOptions {
-  const all = [...options.names.keys()]
-  const members = options.core.slice(VOTERS)
-  const standingReports = [...new Set([...members, ...options.standingReports!])]
-  const voters = random.shuffle(all.slice(0, VOTERS)).slice(0, random.integer(1, 2))
-  const matches = all
-    .slice(VOTERS)
-    .filter((server) => !standingReports.includes(server) && random.chance(0.5))
-  return { ...options, standingReports, olderReleases: [...voters, ...matches] }
 }

@@ -1,7 +1,6 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { forDeals } from './for-deals.js'
 import type { RunOptions } from './options.js'
-import { drawRationingServers } from './with-rationing.js'
 
 export const FACTORY_SERVERS = 5
 /** The storage that all farms fill and all machines empty. */
@@ -9,10 +8,7 @@ export const POOL = 'pool'
 /** A server must count as dead before it can be retired, and must then have time to return. */
 const LEAST_STORM_MS = 20_000
 
-/**
- * The servers of `deals`, each with a world of its own, except for the last, which may be retired. Some begin without
- * `rationScarceItems`.
- */
+/** The servers of `deals`, each with a world of its own, except for the last, which may be retired. */
 export function forFactory(options: RunOptions, random: SeededRandom): RunOptions {
   const { names, safetyMs } = options
   return {
@@ -23,6 +19,6 @@ export function forFactory(options: RunOptions, random: SeededRandom): RunOption
     // A pool that is in use never falls asleep, so dormancy would mostly cost time.
     dormancy: random.fork('dormancy').chance(0.3) ? options.dormancy : undefined,
     safetyMs: Math.max(safetyMs, LEAST_STORM_MS),
-    rationingServers: drawRationingServers(options, random.fork('rationing')),
+    namesMachines: true,
   }
 }

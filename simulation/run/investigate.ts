@@ -58,7 +58,7 @@ export function pageOf(result: RunResult): string {
         (options.keepers && KEEPER_VARIANTS.has(`${options.workload}+keepers`) ? '+keepers' : '') +
         (options.variant ? `+${options.variant}` : '') +
         (options.beats ? WITH_BEATS : '') +
-        (options.rationingServers && options.workload !== 'factory' ? WITH_RATIONING : '') +
+        (options.namesMachines && options.workload !== 'factory' ? WITH_RATIONING : '') +
         (options.rounds ? WITH_ROUNDS : '') +
         (options.hasSickDisks ? WITH_SICK_DISKS : ''),
       'trace hash': traceHash,

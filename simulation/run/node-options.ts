@@ -1,6 +1,5 @@
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
-import { kindFor, splitOptions } from '../../src/server/settings.js'
-import { DEALERS_GAME } from './dealers.js'
+import { kindFor } from '../../src/server/settings.js'
 import { worldsAtStart } from './for-worlds.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
@@ -25,50 +24,27 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     dormantStorages: options.dormancy !== undefined,
     keeper: options.keepers?.includes(server) === true,
     ...(options.nonVoters?.includes(server) && { role: 'member' }),
-    ...(options.batchingServers?.includes(server) && { batchContainers: true }),
-    ...(options.beats?.servers.includes(server) && {
-      beats: true,
-      preloadOnTake: true,
-      preloadHalf: server % 2 === 1,
-    }),
+    ...(options.withoutBatching?.includes(server) && { batchContainers: false }),
+    ...(options.beats?.without.includes(server) && { beats: false, preloadOnTake: false }),
+    ...(options.rounds?.without.includes(server) && { rounds: false }),
     ...(run.standingReports.has(server) && { standingReport: true }),
     ...(options.disposables?.servers.includes(server) && {
       disposable: true,
       retireAfterMs: options.disposables.retireAfterMs,
     }),
     ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
-    ...(['ageing', 'cheats', 'deals', 'factory', 'older-releases'].includes(options.workload) && {
+    ...(['ageing', 'cheats', 'deals', 'factory'].includes(options.workload) && {
       logger: judgingLogger(run, server),
     }),
     ...(['cheats', 'deals', 'factory'].includes(options.workload) && ofGameServer(run, server)),
-    ...(run.rationing.has(server) && { rationScarceItems: true }),
-    ...(options.rounds?.servers.includes(server) && { rounds: true, spareKeepers: true }),
-    ...(options.hasSickDisks && { outlastDisk: true }),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
 }
 
-/** The options come from the code of `startServer`, so that a new default is simulated too. */
-function ofGameServer(run: Run, server: number): Partial<MeshNodeOptions> {
-  const { rest } = splitOptions<
-    unknown,
-    unknown,
-    Pick<
-      MeshNodeOptions,
-      | 'batchContainers'
-      | 'beats'
-      | 'namesakeStaysOut'
-      | 'outlastDisk'
-      | 'preloadHalf'
-      | 'preloadOnTake'
-      | 'rationScarceItems'
-      | 'rounds'
-      | 'spareKeepers'
-      | 'withholdUnsaved'
-    >
-  >({ ...DEALERS_GAME, defaults: run.options.workload === 'deals' ? undefined : '0.9' })
-  return { ...rest, ...kindFor({ found: run.options.keepers!.includes(server) }) }
+/** What `startServer` adds to the defaults of a node. */
+function ofGameServer({ options }: Run, server: number): Partial<MeshNodeOptions> {
+  return { ledger: {}, ...kindFor({ found: options.keepers!.includes(server) }) }
 }
 
 /** How it reaches the other servers. */

@@ -17,7 +17,7 @@ import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
 import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
-import { WITH_RATIONING, withoutRationing, withRationing } from './with-rationing.js'
+import { WITH_RATIONING, withoutRationing } from './with-rationing.js'
 import { WITH_ROUNDS, withoutRounds, withRounds } from './with-rounds.js'
 import { WITH_SICK_DISKS, withoutSickDisks, withSickDisks } from './with-sick-disks.js'
 import { drawCore, WORKLOAD_SHAPES } from './workload-shapes.js'
@@ -100,8 +100,6 @@ export interface RunOptions {
   readonly nonVoters?: readonly number[]
   /** Those of them that begin with `standingReport: true`. */
   readonly standingReports?: readonly number[]
-  /** The servers that take part in retirements as 0.5.0 does. */
-  readonly olderReleases?: readonly number[]
   /** The servers that run with `disposable: true`. */
   readonly disposables?: { readonly servers: readonly number[]; readonly retireAfterMs: number }
   /** In `ageing`, all servers keep ledgers, and an operator makes backups, rollbacks and restores of players. */
@@ -112,16 +110,16 @@ export interface RunOptions {
   readonly mostOperations?: number
   /** Servers that keep a ledger of what is done on them. */
   readonly ledgers: readonly boolean[]
-  /** The servers that run with `beats` and `preloadOnTake`, and their `Tuning.busyMoves`. Those with odd numbers also have `preloadHalf`. */
-  readonly beats?: { readonly servers: readonly number[]; readonly busyMoves: number }
-  /** Whether the servers run with `outlastDisk`, and meet the faults that it is for. */
+  /** The `Tuning.busyMoves` of all servers, and those that turn off `beats` and `preloadOnTake`. */
+  readonly beats?: { readonly without: readonly number[]; readonly busyMoves: number }
+  /** Whether the faults include full, slow and hung disks. */
   readonly hasSickDisks?: true
-  /** The servers that run with `rounds` and `spareKeepers`. */
-  readonly rounds?: { readonly servers: readonly number[]; readonly tuning: RoundTuning }
-  /** The servers that run with `batchContainers`. */
-  readonly batchingServers?: readonly number[]
-  /** The servers that begin with `rationScarceItems`. If this is set, the games also say which of their takes are machines'. */
-  readonly rationingServers?: readonly number[]
+  /** When rounds begin and how long they last, and the servers that turn off `rounds`. */
+  readonly rounds?: { readonly without: readonly number[]; readonly tuning: RoundTuning }
+  /** The servers that turn off `batchContainers`. */
+  readonly withoutBatching?: readonly number[]
+  /** Whether the games say which of their takes are machines', so that those are rationed. */
+  readonly namesMachines?: true
   /** Share of runs in which nothing is withdrawn but what is backed. */
   readonly backedOnly: boolean
   /** A store that all servers share, instead of links or together with them. */
@@ -151,10 +149,7 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
   if (workload.endsWith(WITH_ROUNDS))
     return withRounds(drawRunOptions(seed, withoutRounds(workload)), new SeededRandom(seed).fork('rounds'))
   if (workload.endsWith(WITH_RATIONING))
-    return withRationing(
-      drawRunOptions(seed, withoutRationing(workload)),
-      new SeededRandom(seed).fork('rationing'),
-    )
+    return { ...drawRunOptions(seed, withoutRationing(workload)), namesMachines: true }
   if (workload.endsWith(WITH_BEATS))
     return withBeats(drawRunOptions(seed, withoutBeats(workload)), new SeededRandom(seed).fork('beats'))
   const plain = KEEPER_VARIANTS.get(workload)

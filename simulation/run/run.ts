@@ -70,8 +70,6 @@ export class Run {
   readonly invited = new Set<number>()
   /** Servers whose next start has `standingReport: true`. */
   readonly standingReports: Set<number>
-  /** Servers whose next start has `rationScarceItems: true`. */
-  readonly rationing: Set<number>
   /** The servers that never drop a world, and so keep theirs in their configuration. */
   readonly steadyHosts = new Set<number>()
   readonly heard = new Map<string, Heard>()
@@ -97,7 +95,6 @@ export class Run {
   ) {
     this.places = options.places
     this.standingReports = new Set(options.standingReports)
-    this.rationing = new Set(options.rationingServers)
     this.items = Array.from({ length: options.items }, (_, number) =>
       options.workload === 'upper-case' ? `minecraft:"ITEM_${number}"` : `sim:item_${number}`,
     )

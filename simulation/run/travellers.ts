@@ -14,14 +14,9 @@ export const TRAVELLERS_DEN = { storage: 'den', world: 'nether' } as const
 /** A player who moves between servers. The save lies in a store that all servers share and that never loses it. */
 export interface Traveller {
   readonly scope: { readonly player: string }
-  /**
-   * The state is the number of items in the inventory. Without an inventory it is negative while the player owes a
-   * correction, and with one it lies in an envelope.
-   */
+  /** The state is an envelope around the number of items in the inventory. */
   stored: StoredSave<unknown> | undefined
-  /** From this time on the game gives its sessions an inventory, as after an update of its plugin. */
-  readonly hasInventoryFromUs: number
-  /** The option of most of the traveller's sessions. The others stand for servers with an older plugin. */
+  /** The option of most of the traveller's sessions. The others stand for servers that have turned take-over off. */
   readonly takeOverAfterMs: number | undefined
   readonly takeOverSilentAfterMs?: number | undefined
   /** Until this time a stalled write holds the lock on the save's row. */

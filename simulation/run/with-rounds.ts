@@ -1,5 +1,6 @@
 import { DEFAULT_TUNING } from '../../src/base/model/tuning.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import { drawOptingOut } from './opting-out.js'
 import type { RunOptions } from './options.js'
 
 /** Every workload and variant also runs with rounds, under its name followed by this. Only `+sick` may follow it. */
@@ -11,14 +12,11 @@ export function withoutRounds(name: string): string {
 }
 
 /**
- * Gives all or some servers `rounds` and `spareKeepers`, and most meshes tiers. Simulated meshes are small and quiet, so rounds
- * begin at any size, and mostly at any load. Some last far longer than in production, since safety must not depend on that.
+ * Simulated meshes are small and quiet, so these rounds begin at any size, and mostly at any load, and most meshes get
+ * tiers. Some rounds last far longer than in production, since safety must not depend on that.
  */
 export function withRounds(options: RunOptions, random: SeededRandom): RunOptions {
-  const share = random.pick([1, 1, 0.6])
-  const servers = [...options.names.keys()].filter(
-    (server) => random.chance(share) && !options.olderReleases?.includes(server),
-  )
+  const without = drawOptingOut(options, random)
   const { everyMs } = DEFAULT_TUNING.rounds
   const tuning = {
     everyMs: random.pick([everyMs, everyMs, everyMs, 8 * everyMs]),
@@ -26,5 +24,5 @@ export function withRounds(options: RunOptions, random: SeededRandom): RunOption
     busyDeltas: random.pick([0, 0, 0, 4]),
   }
   const node = { ...options.node, ...(random.chance(0.6) && { tiersAbove: 2 }) }
-  return { ...options, node, rounds: { servers, tuning } }
+  return { ...options, node, rounds: { without, tuning } }
 }

@@ -16,7 +16,7 @@ export function withoutSickDisks(name: string): string {
 }
 
 /**
- * Gives the servers `outlastDisk`, and adds a few illnesses of their disks to the faults. Some strike all servers at once, and some
+ * Adds a few illnesses of the servers' disks to the faults. Some strike all servers at once, and some
  * meet a crash, during the illness or just after its cure.
  */
 export function withSickDisks(options: RunOptions, random: SeededRandom): RunOptions {

@@ -3,7 +3,7 @@ import { drawFaultRates, drawFaults, type FaultRates, NO_FAULTS } from '../fault
 import type { FaultKind } from '../faults/fault.js'
 import { drawRaftSizes } from '../strong/raft-sizes.js'
 import { forExpiry } from './expiry-options.js'
-import { forAgeing, withNewerFeatures, withOlderReleases } from './for-ageing.js'
+import { forAgeing, withFeatures } from './for-ageing.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forDistant, forMoves } from './for-backends.js'
@@ -23,6 +23,7 @@ import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
 import { HUNTS } from './hunts.js'
 import { forLastHolderHunt } from './last-holder-options.js'
 import { forLongLives } from './long-lives-options.js'
+import { drawOptingOut } from './opting-out.js'
 import type { RunOptions } from './options.js'
 import { drawResolvers } from './resolvers.js'
 import { forKeeperRetirement, forKeeperUpkeep } from './with-keepers.js'
@@ -65,16 +66,16 @@ const withLedgers = using('ledgers', (options, random) => ({
   ...options,
   ledgers: drawLedgers(random, options.durability),
 }))
-const withBatchedContainers = using('batched-containers', (options, random) => ({
+const withUnbatchedContainers = using('batched-containers', (options, random) => ({
   ...options,
-  batchingServers: [...options.names.keys()].filter(() => random.chance(0.6)),
+  withoutBatching: drawOptingOut(options, random),
 }))
 
 export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   ...Object.fromEntries([...HUNTS.keys()].map((hunt) => [hunt, { adjust: strong }])),
   ageing: {
     servers: 3,
-    adjust: steps(strong, using('ageing', forAgeing), using('features', withNewerFeatures)),
+    adjust: steps(strong, using('ageing', forAgeing), using('features', withFeatures)),
   },
   alone: { adjust: using('alone', forAlone) },
   'altered-cells': { adjust: using('altered-cells', forAlteredCells) },
@@ -84,7 +85,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'claimed-saves': ofSaves,
   deals: ofDeals,
   disposables: { servers: 3, adjust: steps(strong, using('disposables', forDisposables)) },
-  containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withBatchedContainers) },
+  containers: { weather: withCrashes, adjust: steps(withoutForgetting, strong, withUnbatchedContainers) },
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   distant: { servers: 3, adjust: steps(withoutForgetting, using('backends', forDistant)) },
@@ -112,10 +113,6 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'long-lives': { adjust: using('long-lives', forLongLives) },
   membership: ofMembership,
   moves: { adjust: steps(withoutForgetting, using('backends', forMoves)) },
-  'older-releases': {
-    servers: 3,
-    adjust: steps(strong, using('ageing', forAgeing), using('releases', withOlderReleases)),
-  },
   'overdraw-hunt': { adjust: using('withdrawals', forPartialViewHunt) },
   'partial-view-hunt': { adjust: using('withdrawals', forPartialViewHunt) },
   reads: { adjust: withoutForgetting },

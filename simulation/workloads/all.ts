@@ -1,4 +1,4 @@
-import { ageing, olderReleases } from './ageing/ageing.js'
+import { ageing } from './ageing/ageing.js'
 import { alone } from './alone.js'
 import { alteredCells } from './altered-cells.js'
 import { backends } from './backends.js'
@@ -133,7 +133,6 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     moves,
     rollbacks,
     ageing,
-    olderReleases,
     disposables,
     histories,
     backups,

@@ -1,24 +1,26 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import type { StoredSave } from '../../src/saves/save-options.js'
+import { plainInventory } from '../../src/saves/inventory/plain-inventory.js'
 import type { SaveSession } from '../../src/saves/session/save-session.js'
 import { type Cheat, HONEST_AMOUNT, LOOT } from '../checkers/reversed-once.js'
 import type { Server } from '../cluster/server.js'
+import type { Counts } from '../run/dealers.js'
+import { MemorySave } from '../run/memory-save.js'
 import type { Run } from '../run/run.js'
 import { attempt, pauseOf } from './attempt.js'
 
-const CARRIED = 7n
+const CARRIED = 7
 /** Long enough for the ledger to write the line. */
 const PLAY_MS = 200
 const SETTLE_EVERY_MS = 1_000
 
 /** A cheater whose save lacks a deposit, because the server crashed. An operator settles the save, and it returns all the same. */
 export class BannedPlayer implements Cheat {
-  readonly change: bigint = CARRIED
+  readonly change: bigint = BigInt(CARRIED)
   hasDeposited = false
   isSettled = false
-  private carried = CARRIED
-  private stored: StoredSave<number> | undefined
+  private readonly bag: Counts = { [LOOT]: CARRIED }
+  private readonly store = new MemorySave<Counts>()
 
   constructor(
     private readonly run: Run,
@@ -32,7 +34,7 @@ export class BannedPlayer implements Cheat {
     await storage.deposit(LOOT, HONEST_AMOUNT, { by: 'player:alex' }).durable
     const { scope } = await this.logIn(node)
     const receipt = storage.deposit(LOOT, CARRIED, { by, scope })
-    this.carried = 0n
+    this.bag[LOOT] = 0
     await receipt.durable
     this.hasDeposited = true
     this.settleLater(draw)
@@ -45,10 +47,10 @@ export class BannedPlayer implements Cheat {
     await (await this.logIn(node)).close()
     if (!this.isSettled) return
     this.run.coverage.count('rollbacks', 'settled save returned')
-    if (this.carried !== 0n)
+    if (this.bag[LOOT])
       this.run.fail(
         'G3',
-        `the settled save ${this.storage} has returned with ${this.carried} items`,
+        `the settled save ${this.storage} has returned with ${this.bag[LOOT]} items`,
         undefined,
       )
   }
@@ -73,22 +75,9 @@ export class BannedPlayer implements Cheat {
   }
 
   private logIn(node: MeshNode): Promise<SaveSession> {
-    return node.saves.open<number>(
-      { player: this.storage },
-      {
-        read: () => this.stored,
-        write: (save) => {
-          this.stored = save
-        },
-        snapshot: () => Number(this.carried),
-        apply: (state) => {
-          this.carried = BigInt(state ?? CARRIED)
-        },
-        correct: (corrections) => {
-          for (const { amount } of corrections) this.carried += amount
-        },
-      },
-    )
+    // With take-over the deposit would be saved at once.
+    const options = { ...this.store.options, ...plainInventory(this.bag), takeOverAfterMs: undefined }
+    return node.saves.open({ player: this.storage }, options)
   }
 }
 

@@ -32,7 +32,6 @@ export const claimedSaves: Workload = {
       const traveller = {
         scope,
         stored: undefined,
-        hasInventoryFromUs: 0,
         takeOverAfterMs: undefined,
         hasLeft: false,
       }

@@ -4,13 +4,14 @@ import type { Container } from '../../src/items/containers/container.js'
 import { rollbackAccess } from '../../src/node/access/rollback.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { cutLedger } from '../../src/node/rollback/cut-ledger.js'
-import type { StoredSave } from '../../src/saves/save-options.js'
 import type { SaveSession } from '../../src/saves/session/save-session.js'
 import { checkLinesOfSave, checkUnsavedLines } from '../checkers/container-lines.js'
 import type { Server } from '../cluster/server.js'
+import { MemorySave, sumOfDebts } from '../run/memory-save.js'
 import { type Run, textOf } from '../run/run.js'
 import { attempt, pauseOf } from './attempt.js'
 import { comeAbout, inTurn } from './come-about.js'
+import { countedItems } from './counted-items.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
@@ -20,6 +21,7 @@ const STARTING_ITEMS = 200
 const CHEST_SPACE = 40
 /** The stock levels of the transfers. */
 const LEVELS = { hopper: 4, chest: 30, storage: 10 } as const
+const SLOTS = ['hopper', 'chest'] as const
 const STEP_MS = 300
 const SLOW_WRITE_MS = 1_500
 const SETTLED_WITHIN_MS = 30_000
@@ -53,7 +55,7 @@ interface State extends Slots {
 interface World {
   readonly id: string
   readonly hasLevels: boolean
-  stored: StoredSave<State> | undefined
+  readonly save: MemorySave<State>
   isClosed: boolean
 }
 
@@ -63,7 +65,7 @@ const worldsOfRuns = new WeakMap<Run, World[]>()
  * Every server has a hopper that feeds one shared storage and a chest that is filled from it. The game carries items
  * from the chest back to the hopper, saves now and then, unloads its chunk, and has callbacks that throw. In the end
  * the saves and the storage together hold exactly the items that there were at the start (T4). The transfers of
- * every second world have stock levels. Some servers run with `batchContainers`, and all ledgers must agree with the saves (G7).
+ * every second world have stock levels. Some servers turn off `batchContainers`, and all ledgers must agree with the saves (G7).
  */
 export const containers: Workload = {
   name: 'containers',
@@ -73,7 +75,7 @@ export const containers: Workload = {
     const worlds = run.options.names.map((name, number) => ({
       id: `world-${name}`,
       hasLevels: number % 2 === 0,
-      stored: undefined,
+      save: new MemorySave<State>(),
       isClosed: false,
     }))
     worldsOfRuns.set(run, worlds)
@@ -117,7 +119,9 @@ export const containers: Workload = {
     comeAbout(run, 'T4', 'the items were not all accounted for', SETTLED_WITHIN_MS, () => {
       const open = worlds.find(({ isClosed }) => !isClosed)
       if (open) return `${open.id} is still open`
-      const saved = worlds.reduce((sum, { stored }) => sum + stored!.state.hopper + stored!.state.chest, 0)
+      const saved = worlds
+        .map(({ save }) => save.contents!)
+        .reduce((sum, { debts, state }) => sum + state.hopper + state.chest + sumOfDebts(debts), 0)
       const expected = STARTING_ITEMS * worlds.length
       for (const { name, node } of run.cluster.servers) {
         const stored = Number(node?.storage(STORAGE).quantity(ITEM))
@@ -159,7 +163,7 @@ class Game {
       if (this.isBusy || world.isClosed || server.generation !== this.generation) return
       if (!session || session.signal.aborted) return this.awaiting('open', this.open(node))
       if (run.nowUs > this.untilUs) return this.awaiting('close', this.close(session))
-      const carried = random.integer(0, Math.max(0, slots.chest))
+      const carried = random.integer(0, slots.chest)
       slots.chest -= carried
       slots.hopper += carried
       if (this.attached.length === 0) this.loadChunk(node, session)
@@ -177,19 +181,26 @@ class Game {
     this.session = await node.saves.open<State>(
       { world: world.id },
       {
-        read: () => world.stored,
+        ...world.save.options,
+        inventory: new Map(
+          SLOTS.map((name) => [
+            name,
+            countedItems(
+              ITEM,
+              () => this.slots[name],
+              (amount) => this.change(name, amount),
+            ),
+          ]),
+        ),
         apply: (state) => {
           this.slots = { hopper: state?.hopper ?? STARTING_ITEMS, chest: state?.chest ?? 0 }
           this.moved = { hopper: 0, chest: 0, ...state?.moved }
         },
-        correct: (corrections) => {
-          for (const { amount, by } of corrections) this.change(by as keyof Slots, Number(amount))
-        },
         snapshot: () => ({ ...this.slots, moved: { ...this.moved } }),
-        write: async (save) => {
+        write: async (save, context) => {
           // The containers go on meanwhile, so this save lacks their latest moves when it is stored.
           if (this.random.chance(0.3)) await pauseOf(node, this.random.uniform() * SLOW_WRITE_MS)
-          world.stored = save
+          world.save.options.write(save, context)
         },
       },
     )
@@ -199,8 +210,13 @@ class Game {
     const { run, server, world } = this
     await session.close()
     world.isClosed = true
-    const { moved } = world.stored!.state
-    this.readLedger((node) => checkLinesOfSave(run, server, node, { ...moved }))
+    const { debts, state } = world.save.contents!
+    const owedTo = (name: keyof Slots) => sumOfDebts(debts.filter(({ by }) => by === name))
+    const moved = {
+      hopper: state.moved.hopper - owedTo('hopper'),
+      chest: state.moved.chest + owedTo('chest'),
+    }
+    this.readLedger((node) => checkLinesOfSave(run, server, node, moved))
   }
 
   private readLedger(task: (node: MeshNode) => Promise<unknown>): void {
@@ -220,7 +236,7 @@ class Game {
     ]
   }
 
-  /** A slot is negative while it owes a correction. */
+  /** What a transfer sees of a slot. Corrections go through the session's inventory, since no stock level holds for them. */
   private container(name: keyof Slots): Container {
     const change = (amount: number) => {
       if (this.random.chance(0.02)) throw new Error('the game failed before it changed the container')
@@ -228,7 +244,7 @@ class Game {
       if (this.random.chance(0.02)) throw new Error('the game failed after it changed the container')
       return Math.abs(amount)
     }
-    const held = () => Math.max(0, this.slots[name])
+    const held = () => this.slots[name]
     const space = () => Math.max(0, CHEST_SPACE - held())
     return {
       contents: () => [{ item: ITEM, amount: held() }],
@@ -244,7 +260,7 @@ class Game {
             this.server.node!.storage(STORAGE).quantity(ITEM) >= most + LEVELS.storage,
           )
         }
-        return this.slots[name] < 0 ? 0 : change(Math.min(most, space()))
+        return change(Math.min(most, space()))
       },
       ...(this.random.chance(0.5) && { spaceFor: space }),
     }

@@ -133,7 +133,7 @@ export class FairVisit {
           this.ranks = saved?.ranks ?? 0
         },
         autosaveMs: 700,
-        refuseOutdated: true,
+        takeOverAfterMs: undefined,
         timeoutMs: 3_000,
         callbackTimeoutMs: 1_000,
       },

@@ -3,6 +3,7 @@ import type { MeshNode } from '../../src/node/mesh-node.js'
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
 import { type Buyer, faultOfBuyer, SHOP } from '../checkers/ids-follow-saves.js'
 import type { Server } from '../cluster/server.js'
+import { MemorySave } from '../run/memory-save.js'
 import type { Run } from '../run/run.js'
 import { attempt } from './attempt.js'
 import { comeAbout } from './come-about.js'
@@ -85,7 +86,7 @@ export class Mall {
       name: `buyer${number}`,
       item: `sim:bought_${number}`,
       world: this.random.pick(options.places).world,
-      stored: undefined,
+      save: new MemorySave(),
       attempted: 0,
       taken: { least: 0n, most: 0n },
     }))
@@ -118,7 +119,7 @@ export class Mall {
   needs(server: Server<MeshNode>): boolean {
     return this.buyers.some((buyer) => {
       const login = this.logins.get(buyer)
-      const mark = parseSaveMark(buyer.stored?.mark)
+      const mark = parseSaveMark(buyer.save.stored?.mark)
       return (login?.server === server && login.isActive) || (mark?.owner === server.name && !mark.isClean)
     })
   }

@@ -29,18 +29,15 @@ export const saves: Workload = {
     const random = run.cluster.kernel.random.fork('workload-saves')
     const untilUs = run.nowUs + run.options.safetyMs * 1_000
     const store = {
-      isConditional: random.chance(0.5),
       failureShare: random.pick([0, 0.05, 0.3]),
       stallShare: random.pick([0, 0.05, 0.15]),
     }
     const count = random.integer(2, 5)
     for (let number = 0; number < count; number++) {
-      const hasInventoryFromUs = random.pick([0, 0, (run.nowUs + untilUs) / 2, Number.POSITIVE_INFINITY])
       const scope = { player: `traveller-${number}` }
       const traveller = {
         scope,
         stored: undefined,
-        hasInventoryFromUs,
         takeOverAfterMs: undefined,
         hasLeft: false,
       }
@@ -64,7 +61,6 @@ export const takeOvers: Workload = {
     const random = run.cluster.kernel.random.fork('workload-take-overs')
     const untilUs = run.nowUs + run.options.safetyMs * 1_000
     const store = {
-      isConditional: true,
       failureShare: random.pick([0, 0.05, 0.3]),
       stallShare: random.pick([0, 0.05, 0.15]),
       outages: Array.from({ length: random.integer(0, 2) }, () => {
@@ -89,7 +85,6 @@ export const takeOvers: Workload = {
       const traveller = {
         scope: { player: `traveller-${number}` },
         stored: undefined,
-        hasInventoryFromUs: 0,
         takeOverAfterMs,
         takeOverSilentAfterMs: silentMs || undefined,
         hasLeft: false,
@@ -159,8 +154,6 @@ function travel(
     const isProtected = (traveller.takeOverSilentAfterMs ?? 0) > AWAY_MS.most && visit?.isPlaying
     if (visit && isProtected && draw.fork('links').chance(CLOSED_LINKS.share)) closeLinks(run, visit, untilUs)
     else if (visit?.isOpening || draw.chance(LOGOUT_SHARE)) visit?.leave()
-    // Without compare-and-swap the game has to ensure that one server at a time opens a save.
-    if (visit?.isOpening && !store.isConditional) return
     visit = new Visit(run, traveller, draw.pick(run.cluster.servers), store, draw.fork('visit'))
     visit.begin(untilUs)
     leavesAtUs = run.nowUs + draw.integer(STAY_MS.least, STAY_MS.most) * 1_000
@@ -178,13 +171,7 @@ function logOutForGood(run: Run, traveller: Traveller, random: SeededRandom): vo
     run.cluster.after(RETRY_MS, () => step(number + 1))
     if (visit?.isOpening || isClosing) return
     const draw = random.fork(number)
-    const last = new Visit(
-      run,
-      traveller,
-      draw.pick(run.members),
-      { isConditional: true, failureShare: 0, stallShare: 0 },
-      draw,
-    )
+    const last = new Visit(run, traveller, draw.pick(run.members), { failureShare: 0, stallShare: 0 }, draw)
     visit = last
     const leave = () =>
       last.leave(() => {

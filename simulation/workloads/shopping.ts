@@ -5,6 +5,7 @@ import { type Buyer, orderId, type Purse, SHOP, STARTING_ITEMS } from '../checke
 import type { Server } from '../cluster/server.js'
 import type { Run } from '../run/run.js'
 import { attempt, pauseOf } from './attempt.js'
+import { countedItems } from './counted-items.js'
 
 const MOST_PAUSE_MS = 150
 const OPEN_TIMEOUT_MS = 3_000
@@ -13,7 +14,7 @@ const SAVE_SHARE = 0.08
 /** One login of a buyer. It ends with a logout, with another login of the buyer, or with the server's process. */
 export class Shopping {
   private readonly generation: number
-  private purse: Purse = { items: STARTING_ITEMS, next: 0 }
+  private readonly purse: Purse = { items: STARTING_ITEMS, next: 0 }
   private isOpen = false
   private isOver: boolean
   private isLeaving = false
@@ -50,24 +51,22 @@ export class Shopping {
   }
 
   private async stay(node: MeshNode): Promise<void> {
-    const { buyer, random } = this
+    const { buyer, purse, random } = this
     const session = await node.saves.open<Purse>(
       { player: buyer.name },
       {
-        read: () => buyer.stored,
-        apply: (state) => {
-          this.purse = state ?? this.purse
-        },
-        correct: (corrections) => {
-          for (const { amount } of corrections)
-            this.purse = { ...this.purse, items: this.purse.items + amount }
-        },
-        snapshot: () => this.purse,
-        write: (save, { replaces }) => {
-          if ((buyer.stored?.mark ?? null) !== replaces)
-            throw Object.assign(new Error('the save has changed'), { code: 'CONFLICT' })
-          buyer.stored = save
-        },
+        ...buyer.save.options,
+        inventory: countedItems(
+          buyer.item,
+          () => purse.items,
+          (amount) => {
+            purse.items += amount
+          },
+        ),
+        apply: (state) => Object.assign(purse, state),
+        snapshot: () => purse,
+        // A session with take-over refuses operation ids.
+        takeOverAfterMs: undefined,
         timeoutMs: OPEN_TIMEOUT_MS,
       },
     )
@@ -87,22 +86,23 @@ export class Shopping {
 
   /** An order is the same call whenever it is placed, so a server that still holds its id answers without complaint. */
   private order(node: MeshNode, { scope }: SaveSession): void {
-    const { buyer, run } = this
-    const { items, next } = this.purse
+    const { buyer, purse, run } = this
+    const { next } = purse
     const operationId = orderId(buyer, next)
     const draw = run.cluster.kernel.random.fork(operationId)
-    const amount = BigInt(draw.integer(1, 9))
+    const amount = draw.integer(1, 9)
     const shop = node.storage(SHOP, buyer.world === undefined ? {} : { world: buyer.world })
     buyer.attempted = Math.max(buyer.attempted, next + 1)
     // Others may have emptied the shop, and then the buyer fills it first.
     const isWithdrawal = draw.chance(0.5)
     if (isWithdrawal && shop.quantity(buyer.item) < amount) {
       shop.deposit(buyer.item, amount, { scope })
-      this.purse = { items: items - amount, next }
+      purse.items -= amount
       return
     }
     if (isWithdrawal) shop.withdrawNow(buyer.item, amount, { scope, operationId })
     else shop.deposit(buyer.item, amount, { scope, operationId })
-    this.purse = { items: isWithdrawal ? items + amount : items - amount, next: next + 1 }
+    purse.items += isWithdrawal ? amount : -amount
+    purse.next += 1
   }
 }

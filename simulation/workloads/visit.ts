@@ -6,7 +6,6 @@ import {
   SaveUnverifiableError,
 } from '../../src/base/model/errors.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
-import type { WithdrawalCase } from '../../src/items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { takeOverFactsOf } from '../../src/saves/core/save-envelope.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../src/saves/save-options.js'
@@ -58,10 +57,9 @@ const MOST_STALL_MS = 5_000
 const AUTOSAVE_MS = 700
 const OPEN_TIMEOUT_MS = 3_000
 const WITHDRAW_TIMEOUT_MS = 1_000
-/** In a session with an inventory, the remaining steps move one side by hand, and bring about compensations. */
+/** The remaining steps move one side by hand, and bring about compensations. */
 const TWO_SIDED_SHARE = 0.7
-const TAKE_BACK_SHARE = 0.6
-const OLDER_PLUGIN_SHARE = 0.1
+const NO_TAKE_OVER_SHARE = 0.1
 /** The share of take-overs after which the new server loses its power, and of long stalls in which the writer crashes. */
 const POWER_CUT_SHARE = 0.15
 const LOCK_SHARE = 0.3
@@ -70,8 +68,6 @@ const BLOW = { withinMs: 200, mostMs: 2_000 } as const
 
 /** How the store of the saves behaves. */
 export interface SaveStore {
-  /** It compares and swaps, so that logins of one player may overlap. */
-  readonly isConditional: boolean
   /** The share of writes that report a failure, half of them after storing the save. Other callbacks fail more rarely. */
   readonly failureShare: number
   /** The share of reads and writes that outlast their time limit. */
@@ -91,8 +87,6 @@ export class Visit implements Stay {
   private readonly generation: number
   private session: SaveSession | undefined
   private readonly inventory: TravellersInventory
-  /** Whether the session moves the inventory's side, rather than the game. */
-  private readonly isTwoSided: boolean
   private readonly takeOverAfterMs: number | undefined
   private readonly judge: TakeOverJudge
   private isLogoutDelayed = false
@@ -100,7 +94,6 @@ export class Visit implements Stay {
   /** The store goes out of reach with the next write, which may still be stored, and stays so until this time. */
   private storeLoss: { readonly untilUs: number; hasBegun: boolean } | undefined
   private isSettled = false
-  private writesInFlight = 0
 
   constructor(
     private readonly run: Run,
@@ -111,10 +104,9 @@ export class Visit implements Stay {
   ) {
     this.generation = server.generation
     this.inventory = new TravellersInventory(random.fork('inventory'), store.failureShare / 3)
-    this.isTwoSided = run.nowUs >= traveller.hasInventoryFromUs
-    const hasOlderPlugin =
-      random.fork('plugin').chance(OLDER_PLUGIN_SHARE) && !isDisposable(run, server.number)
-    this.takeOverAfterMs = hasOlderPlugin ? undefined : traveller.takeOverAfterMs
+    const lacksTakeOver =
+      random.fork('plugin').chance(NO_TAKE_OVER_SHARE) && !isDisposable(run, server.number)
+    this.takeOverAfterMs = lacksTakeOver ? undefined : traveller.takeOverAfterMs
     this.takeOverSilentAfterMs = this.usesTakeOver ? traveller.takeOverSilentAfterMs : undefined
     this.judge = new TakeOverJudge(run, this)
   }
@@ -134,10 +126,7 @@ export class Visit implements Stay {
 
   /** Whether `open` may still write the save. */
   get isOpening(): boolean {
-    return (
-      this.isAlive &&
-      (!this.isSettled || (!this.session && !this.store.isConditional && this.writesInFlight > 0))
-    )
+    return this.isAlive && !this.isSettled
   }
 
   get isPlaying(): boolean {
@@ -162,9 +151,6 @@ export class Visit implements Stay {
           this.isSettled = true
         })
         if (this.session.awaitedServers.length > 0) this.run.checked('U4')
-        const takeBack = (lost: WithdrawalCase) => this.takeBack(node, lost)
-        if (!this.isTwoSided) node.on('compensated', takeBack)
-        this.session.signal.addEventListener('abort', () => node.off('compensated', takeBack))
         this.play(node, this.session, untilUs)
         opened()
       }),
@@ -195,43 +181,27 @@ export class Visit implements Stay {
   }
 
   private open(node: MeshNode): Promise<SaveSession> {
-    const { inventory, store, traveller } = this
-    const common = {
+    const { inventory, traveller } = this
+    return node.saves.open<number>(traveller.scope, {
       read: <State>() => this.read() as Promise<StoredSave<State> | undefined>,
-      write: (save: NewSave<unknown>, context: SaveWriteContext) => this.write(save, context),
-      comparesAndSwaps: store.isConditional,
+      write: (save, context) => this.write(save, context),
+      comparesAndSwaps: true,
+      inventory,
       snapshot: () => {
         this.failRarely('snapshot')
         return inventory.items
       },
+      apply: (state = STARTING_ITEMS) => {
+        inventory.items = state
+        this.failRarely('apply')
+      },
+      autosaveMs: AUTOSAVE_MS,
+      takeOverAfterMs: this.takeOverAfterMs,
+      takeOverSilentAfterMs: this.takeOverSilentAfterMs,
       timeoutMs: OPEN_TIMEOUT_MS,
       callbackTimeoutMs: CALLBACK_TIMEOUT_MS,
       signal: this.abort.signal,
       accept: traveller.accepted,
-    }
-    if (this.isTwoSided)
-      return node.saves.open<number>(traveller.scope, {
-        ...common,
-        inventory,
-        autosaveMs: AUTOSAVE_MS,
-        takeOverAfterMs: this.takeOverAfterMs,
-        takeOverSilentAfterMs: this.takeOverSilentAfterMs,
-        // Nothing restores this store, so every refusal would be a false one.
-        refuseOutdated: true,
-        apply: (state = STARTING_ITEMS, { give }) => {
-          inventory.items = Math.max(0, state)
-          give(TRAVELLERS_ITEM, Math.min(0, state))
-          this.failRarely('apply')
-        },
-      })
-    return node.saves.open<number>(traveller.scope, {
-      ...common,
-      apply: (state = STARTING_ITEMS) => {
-        inventory.items = state
-      },
-      correct: (corrections) => {
-        for (const { amount } of corrections) inventory.items += Number(amount)
-      },
     })
   }
 
@@ -251,24 +221,20 @@ export class Visit implements Stay {
   }
 
   /**
-   * The process may die before the write takes effect, or after that and before it learns so. A store that compares and swaps
-   * is a database, which commits a write that it has received whatever becomes of the sender.
+   * The process may die before the write takes effect, or after that and before it learns so. The store is a database,
+   * which commits a write that it has received whatever becomes of the sender.
    */
   private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
     const { random, run, store } = this
     requireDurableMark(run, this.server.number, save.mark)
-    this.writesInFlight += 1
     const failure = await new Promise<Error | undefined>((resolve) => {
-      const delayMs = this.behindLock(this.drawStoreMs())
-      if (!store.isConditional) this.later(delayMs, () => resolve(this.commit(save, replaces)))
-      else
-        run.cluster.after(delayMs, () => {
-          const outcome = this.commit(save, replaces)
-          this.later(0, () => resolve(outcome))
-        })
+      run.cluster.after(this.behindLock(this.drawStoreMs()), () => {
+        const outcome = this.commit(save, replaces)
+        this.later(0, () => resolve(outcome))
+      })
     })
-    // A store that compares and swaps may never answer, and the session has to get past that by itself.
-    if (store.isConditional && random.chance(store.stallShare / 2)) await new Promise(() => undefined)
+    // The store may never answer, and the session has to get past that by itself.
+    if (random.chance(store.stallShare / 2)) await new Promise(() => undefined)
     await this.delay(MOST_STORE_MS)
     if (failure) throw failure
   }
@@ -276,13 +242,12 @@ export class Visit implements Stay {
   /** Returns the error that the store reports. Only a conflict tells whether it has stored the save. */
   private commit(save: NewSave<unknown>, replaces: string | null): Error | undefined {
     const { random, store, traveller } = this
-    this.writesInFlight -= 1
     const loss = this.presentLoss
     const isLost = loss && (loss.hasBegun || random.chance(0.5))
     if (loss) loss.hasBegun = true
     if (this.outage || isLost) return new SaveCallbackError('the store takes no writes')
     const { stored } = traveller
-    const isOutdated = store.isConditional && (stored?.mark ?? null) !== replaces
+    const isOutdated = (stored?.mark ?? null) !== replaces
     const fails = isOutdated || random.chance(store.failureShare)
     // Writing a save back over itself leaves it that of the same visit.
     if ((!fails || (!isOutdated && random.chance(0.5))) && save.mark !== replaces) {
@@ -341,9 +306,7 @@ export class Visit implements Stay {
     this.later(this.random.integer(STEP_MS.least, STEP_MS.most), () => {
       if (session.signal.aborted) return
       this.watch('act in a session', () =>
-        this.isTwoSided && this.random.chance(TWO_SIDED_SHARE)
-          ? this.move(node, session)
-          : this.act(node, session),
+        this.random.chance(TWO_SIDED_SHARE) ? this.move(node, session) : this.act(node, session),
       )
       this.play(node, session, untilUs)
     })
@@ -413,14 +376,6 @@ export class Visit implements Stay {
         this.inventory.items += amount
       })
     }
-  }
-
-  /** Some compensations are left to the session of the next server, as they are when the player is offline. */
-  private takeBack(node: MeshNode, { amount, by, id }: WithdrawalCase): void {
-    if (by !== this.traveller.scope.player || !this.isPlaying || !this.random.chance(TAKE_BACK_SHARE)) return
-    this.watch('acknowledge a compensation', async () => {
-      if (node.withdrawals.acknowledge(id)) this.inventory.items -= Number(amount)
-    })
   }
 
   private watch(what: string, action: () => Promise<unknown>): void {

@@ -2,7 +2,6 @@ import type { Run } from '../../run/run.js'
 import { watchSwallowedErrors } from '../../run/swallowed-errors.js'
 import { saves } from '../saves.js'
 import type { Workload } from '../workload.js'
-import { actAsOlderRelease } from './older-release.js'
 import { Seasons } from './seasons.js'
 
 const stories = new WeakMap<Run, Seasons>()
@@ -38,16 +37,4 @@ export const ageing: Workload = {
   },
   hasEnded: (run) => stories.get(run)!.hasEnded,
   finish: (run) => saves.finish?.(run),
-}
-
-/** The same life while some servers have yet to be upgraded, and so know nothing of standing reports. */
-export const olderReleases: Workload = {
-  ...ageing,
-  name: 'older-releases',
-  begin(run) {
-    run.onRunning(({ number }, node) => {
-      if (run.options.olderReleases!.includes(number)) actAsOlderRelease(node)
-    })
-    ageing.begin(run)
-  },
 }

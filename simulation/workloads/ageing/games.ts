@@ -15,7 +15,7 @@ import { moveWorld, WORLD_REFUSALS } from '../worlds.js'
 import type { Host, Operator } from './operator.js'
 import { Traders } from './traders.js'
 
-const STORE = { isConditional: true, failureShare: 0, stallShare: 0 }
+const STORE = { failureShare: 0, stallShare: 0 }
 const STAY_MS = { least: 200, most: 1_500 } as const
 const OFFLINE_MS = { least: 500, most: 3_000 } as const
 const WORLD_MOVE_SHARE = 0.05
@@ -57,7 +57,6 @@ export class Games {
       const traveller = {
         scope: { player: `traveller-${number}` },
         stored: undefined,
-        hasInventoryFromUs: 0,
         takeOverAfterMs: this.random.chance(0.5) ? 300 : undefined,
         hasLeft: false,
       }

@@ -85,9 +85,7 @@ export class Seasons {
       for (let chore = 0; chore < CHORES_IN_A_SEASON; chore++) await upkeep.doChore()
       await Promise.all(lanes)
       games.isPaused = true
-      // An older release waits for the stopped members, so the others get the time to go as far as they can without them.
-      if (run.options.olderReleases) await operator.pass(NIGHT_MS)
-      else if (absences.standing.size > 0) {
+      if (absences.standing.size > 0) {
         run.coverage.count('ageing', 'calm without a member')
         await this.calmDown(run.members.filter((server) => !absences.standing.has(server)))
         await desk?.inCalm()
@@ -107,12 +105,12 @@ export class Seasons {
 
   private async mayLoseWorld(random: SeededRandom): Promise<void> {
     const { operator, run, usedNames } = this
-    const { durability, nonVoters, olderReleases } = run.options
+    const { durability, nonVoters } = run.options
     const host = usedNames.find(
       ({ number }) =>
         nonVoters!.includes(number) && durability[number] !== 'memory' && !isDisposable(run, number),
     )
-    if (!host || olderReleases || !random.chance(LOST_WORLD_SHARE)) return
+    if (!host || !random.chance(LOST_WORLD_SHARE)) return
     await playLostWorld(run, random, operator, host)
     await this.calmDown(run.members)
   }

@@ -3,8 +3,9 @@ import { allOver } from '../../../src/base/util/all-over.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import type { ArchivingSaveStores, SaveStores } from '../../../src/save-stores/save-stores.js'
+import { plainInventory } from '../../../src/saves/inventory/plain-inventory.js'
 import { PLAYER_OPTIONS } from '../../../src/saves/save-options.js'
-import { inventoryOf, stacksOf } from '../../../src/server/live-inventory.js'
+import { stacksOf } from '../../../src/server/live-inventory.js'
 import { requireNothingToRestore, watchLedgerStalls } from '../../checkers/deals-recorded.js'
 import { whyNotAtRest } from '../../checkers/deals-whole.js'
 import { DEALERS_GAME, type DealerState, newPlayer } from '../../run/dealers.js'
@@ -86,7 +87,8 @@ export class Traders {
   }
 
   private async logIn(node: MeshNode, stores: SaveStores, id: string): Promise<Party> {
-    let state = newPlayer()
+    const state = newPlayer()
+    const boxes = Object.entries(state.boxes).map(([name, box]) => ({ name, ...plainInventory(box) }))
     try {
       const session = await node.saves.open<DealerState>(
         { player: id },
@@ -95,10 +97,11 @@ export class Traders {
           ...PLAYER_OPTIONS,
           ...TAKE_OVER,
           accept: this.accepted.get(id),
-          inventory: inventoryOf(DEALERS_GAME.player, () => state, { keepsCounts: false }),
+          inventory: new Map(boxes.map(({ inventory, name }) => [name, inventory])),
           snapshot: () => state,
           apply: (saved = newPlayer()) => {
-            state = saved
+            for (const { apply, name } of boxes) apply(saved.boxes[name])
+            Object.assign(state.deals, saved.deals)
           },
         },
       )

@@ -98,7 +98,7 @@ async function work(game: Game, random: SeededRandom): Promise<Day> {
 async function restore(run: Run, game: Game, day: Day): Promise<void> {
   const { earlier, present, to, usedUp } = day
   const { node } = game
-  const options: RestoreOptions = { to, saves: { ...game.saves, keepsDeals: true, withholdsExcess: true } }
+  const options: RestoreOptions = { to, saves: game.saves }
   const stonesWith = (bag: Counts) => worthOf(bag) + Number(node.storage(YARD).quantity(STONE))
   const before = stonesWith(present)
   for (let count = 1; count <= RESTORES; count++) {

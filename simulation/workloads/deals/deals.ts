@@ -26,7 +26,7 @@ const SETTLED_WITHIN_MS = 30_000
 const towns = new WeakMap<Run, Town>()
 
 /**
- * Players trade, click on chests, feed hoppers, bank, log out and switch servers, on a `GameServer` with its defaults (U13).
+ * Players trade, click on chests, feed hoppers, bank, log out and switch servers, on a `GameServer` (U13).
  * In the storm, the database also stalls, loses answers and goes away. The healed mesh must store the waiting deals unasked. A calm
  * follows, in which only a backup may refuse a deal, and no session may end with its group. One server then strays onto a
  * copy of the database (U14), and once it is back, every save is loaded once more.
@@ -58,7 +58,7 @@ export const deals: Workload = {
 }
 
 /**
- * The same under the defaults of 0.9, with players who make their states unsaveable and pass their items on through storages (U15). A
+ * The same with players who make their states unsaveable and pass their items on through storages (U15). A
  * staged attempt of that kind, a rolling update (U16) and a restart without peers take the place of the stray server.
  */
 export const cheats: Workload = { ...deals, name: 'cheats' }

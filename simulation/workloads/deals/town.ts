@@ -64,17 +64,10 @@ export class Town implements Plan {
     run.onRunning((server, node) => {
       const draw = random.fork(`${server.number} ${server.generation}`)
       const line = new Line(run, server, node, quality, draw.fork('line'))
-      // Each process decides anew, so that servers with and without the better defaults share their saves.
-      const drawn = draw.fork('defaults').chance(0.5) ? '0.8' : undefined
-      const defaults = hasCheats(run) ? '0.9' : drawn
       const database = this.misdirected.get(server.number) ?? this.database
       const player = { ...described.player, version }
       this.releases.set(server.number, player)
-      const game = new GameServer(
-        node,
-        { ...described, player, defaults },
-        storesIn(database.over(line), described),
-      )
+      const game = new GameServer(node, { ...described, player }, storesIn(database.over(line), described))
       this.games.set(server.number, game)
       if (!this.hosts.includes(server.number)) return
       const zone = new Zone(run, this, game, line, draw)

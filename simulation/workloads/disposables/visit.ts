@@ -167,7 +167,6 @@ export class Visit {
         },
         apply: (saved) => plain.apply(saved?.items),
         autosaveMs: 1_000,
-        refuseOutdated: true,
         takeOverAfterMs: 300,
         takeOverSilentAfterMs: 2_000,
         timeoutMs: 3_000,

@@ -39,7 +39,6 @@ export class Calm {
   async play(random: SeededRandom): Promise<void> {
     const { run, works } = this
     const { machines, victim } = works.plan
-    await this.giveAllServersRationing()
     await this.untilAllPlay()
     await untilItComesAbout(
       run,
@@ -63,19 +62,6 @@ export class Calm {
 
     works.isClosing = true
     await this.untilEveryServer('closed its game', ({ number }) => this.games.get(number)!.isAtRest)
-  }
-
-  /** Fairness is promised only among servers that all ration, so an operator restarts the others with the option. */
-  private async giveAllServersRationing(): Promise<void> {
-    const { coverage, members, rationing } = this.run
-    for (const server of members.filter(({ number }) => !rationing.has(number))) {
-      coverage.count('factory', 'server without rationing')
-      rationing.add(server.number)
-      server.stop()
-      await this.untilEveryServer('finished its stop', ({ state }) => state !== 'stopping')
-      server.start()
-      await this.untilAllPlay()
-    }
   }
 
   private untilAllPlay(): Promise<void> {

@@ -22,7 +22,7 @@ const factories = new WeakMap<Run, { readonly works: Works; readonly calm: Calm 
 
 /**
  * Farms on a few servers make two items, and machines of every kind want more than that, beside players who click. In the storm
- * some servers lack `rationScarceItems`, an item may get another name, and a server may be retired. In the calm no machine may
+ * an item may get another name, and a server may be retired. In the calm no machine may
  * starve (W25), not even once a consumer is blocked, dead or cut off (W26). At last every item is counted (T4).
  */
 export const factory: Workload = {

@@ -41,7 +41,7 @@ export class Sessions {
       inventories: ({ boxes }: SavedState) => boxes,
     })
     const chunk = describe(['chest', ...blocks.map(({ name }) => name)])
-    const game = { defaults: '0.10', player: describe(['bag']), chunk, keepEarlier: false } as const
+    const game = { player: describe(['bag']), chunk, keepEarlier: false } as const
     this.game = new GameServer(shift.node, game, storesIn(this.database(), game))
   }
 
