@@ -20,6 +20,7 @@ import { StoppedMembers } from '../../src/mesh/membership/stopped-members.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { Quantity } from '../../src/state/model/rights.js'
 import type { EntryRow } from '../../src/state/model/rows.js'
+import { VERSION } from '../../src/version.js'
 import type { Books, MoveDetails, MoveKind } from './books.js'
 import { OCCASIONAL, VOTERS } from './history.js'
 import { type Disk, Journal } from './journal.js'
@@ -35,9 +36,8 @@ export const GRACE_MS = 1_000
 const MEMBER = {
   address: '',
   worlds: [],
-  // The directory would spend a tenth of the time on comparing any other version with this one.
-  version: '0.5.0',
-  protocolVersion: 1,
+  version: VERSION,
+  protocolVersion: 6,
   publicKey: new Uint8Array(32),
   memoryOnly: false,
   departed: false,

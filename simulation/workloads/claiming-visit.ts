@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import { troublesDiskOf } from '../faults/disk-trouble.js'
 import type { Run } from '../run/run.js'
 import { TRAVELLERS_ITEM, TRAVELLERS_STORAGES, travellersWithhold } from '../run/travellers.js'
 import type { AttendedSession, GameLane } from './game-lane.js'
@@ -249,7 +250,8 @@ export class ClaimingVisit implements AttendedSession {
   private refused({ code, message }: NonNullable<Result['error']>): void {
     const isLockedOut = code === 'SAVE_OWNER_UNAVAILABLE' && message.includes('down or cut off')
     // A server that has stepped aside refuses logins, and nothing of a session that it has opened.
-    const isTurnedAway = code === 'OVERLOADED' && this.run.options.hasSickDisks === true && !this.live
+    const isTurnedAway =
+      code === 'OVERLOADED' && !this.live && troublesDiskOf(this.run.options.faults, this.lane.server.number)
     const isPassing =
       code === 'SCOPE_CLOSED' || isTurnedAway || (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
     if (this.store.row === this.stored && !isPassing) this.fail(isLockedOut ? 'U4' : 'U2', message)

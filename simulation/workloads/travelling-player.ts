@@ -3,6 +3,7 @@ import { RequestRunner } from '../../src/game-api/request-runner.js'
 import { createServices } from '../../src/game-api/serve.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
+import { troublesDiskOf } from '../faults/disk-trouble.js'
 import type { Run } from '../run/run.js'
 import { attempt, pauseOf } from './attempt.js'
 import { hasCode } from './counters.js'
@@ -141,7 +142,8 @@ export class TravellingPlayer {
       const { op } = operations[index]!
       const { amount, corrections = [], error, mark, position = 0 } = result
       // A server that has stepped aside refuses logins, which the player repeats.
-      if (op === 'saves.open' && error?.code === 'OVERLOADED' && this.run.options.hasSickDisks) continue
+      const isTurnedAway = op === 'saves.open' && error?.code === 'OVERLOADED'
+      if (isTurnedAway && troublesDiskOf(this.run.options.faults, visit.server.number)) continue
       if (error && error.code !== 'SAVE_OWNER_UNAVAILABLE')
         this.run.fail('W21', `${op} of the player failed: ${error.message}`, visit.server.number)
       else if (op === 'saves.confirm') {
