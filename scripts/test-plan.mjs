@@ -36,7 +36,7 @@ const GATE = [
   'process/killed',
   'scripts/ci-runner',
   'server/advice',
-  'server/defaults',
+  'server/protections',
   // Items, saves and whole nodes in virtual meshes, and the structure of the project.
   'admin/rollback-drafts',
   'backends/driver/core/conversation',

@@ -1,6 +1,6 @@
 /**
  * Shared item storage for a network of game servers. Each server embeds a node, and the nodes replicate every storage
- * among themselves. A game begins with `startServer()` of `silo-mesh/server`, which turns on every protection under the latest `defaults`.
+ * among themselves. A game begins with `startServer()` of `silo-mesh/server`.
  * This module has the parts of such a server, for a game that assembles its own (docs/guide/embedding.md):
  *
  * ```ts

@@ -1,5 +1,5 @@
 /**
- * Starts a game server with every protection on, if it is given the latest `defaults`. It assembles a node, its stores, its sessions and the operator's socket, all of
+ * Starts a game server. It assembles a node, its stores, its sessions and the operator's socket, all of
  * which the other entry points also offer one by one.
  * @module silo-mesh/server
  */
@@ -94,7 +94,6 @@ export type { ItemCounts } from './saves/inventory/plain-inventory.js'
 export { type SlotMapping, slotContainer } from './saves/inventory/slot-container.js'
 export type { SaveFailure, SaveStore } from './saves/save-options.js'
 export type { SaveSession } from './saves/session/save-session.js'
-export type { DefaultsVersion } from './server/defaults.js'
 export type { Items, SaveDescription, SessionTuning } from './server/description.js'
 export {
   type GameOptions,

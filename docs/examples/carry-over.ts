@@ -6,7 +6,6 @@ import { startServer } from 'silo-mesh/server'
 
 const former = folderSaves('data/saves/players')
 const server = await startServer({
-  defaults: '0.10',
   player: {
     create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } }),
     inventory: (hero) => hero.bag,

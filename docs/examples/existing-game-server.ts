@@ -15,7 +15,6 @@ import {
 } from './existing-game.js'
 
 const server = await startServer({
-  defaults: '0.10',
   player,
   stopOnSignal: false, // This game has a shutdown of its own, which ends with `await server.stop()`.
 })

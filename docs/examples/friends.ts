@@ -12,7 +12,6 @@ export async function startAtHome(serverId: string, folder: string, token = '') 
     writeFileSync(joined, JSON.stringify(await redeemInvite({ token, serverId, directory: dataDir })))
   return startServer<Hero>({
     ...JSON.parse(readFileSync(joined, 'utf8')),
-    defaults: '0.10',
     dataDir,
     saves: `${folder}/saves`,
     player: {

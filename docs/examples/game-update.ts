@@ -5,7 +5,6 @@ import { TestMesh } from 'silo-mesh/testing'
 
 await using mesh = new TestMesh()
 const first = await mesh.startServer('lobby', {
-  defaults: '0.10',
   player: { create: () => ({ bag: { gold: 5 } }), inventory: (hero) => hero.bag },
 })
 await mesh.passUntil(first.logIn('ann'))
@@ -14,7 +13,6 @@ await mesh.passUntil(first.stop())
 type Hero = { xp: number; bag: ItemCounts; pouch: ItemCounts }
 
 const second = await mesh.startServer('lobby', {
-  defaults: '0.10',
   player: {
     create: (): Hero => ({ xp: 0, bag: { gold: 5 }, pouch: { rune: 1 } }),
     version: 1,

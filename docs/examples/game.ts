@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline'
 import { startServer } from 'silo-mesh/server'
 
 const server = await startServer({
-  defaults: '0.10',
   player: {
     create: () => ({ level: 1, bag: { 'minecraft:diamond': 64 } }),
     inventory: (hero) => hero.bag,

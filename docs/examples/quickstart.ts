@@ -6,7 +6,7 @@ const player = {
   inventory: (hero: { bag: ItemCounts }) => hero.bag,
 }
 const secret = Buffer.alloc(32, 'only for this demo')
-const game = { defaults: '0.10', clusterId: 'demo', secret, player, logger: false } as const
+const game = { clusterId: 'demo', secret, player, logger: false } as const
 
 // Two servers, which would normally be two processes. They keep everything in ./data.
 await using lobby = await startServer({ ...game, serverId: 'lobby', listen: { host: '127.0.0.1', port: 0 } })

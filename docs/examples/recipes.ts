@@ -12,7 +12,6 @@ const directory = mkdtempSync(join(tmpdir(), 'recipes-'))
 const settings = { dataDir: join(directory, 'node'), saves: join(directory, 'saves'), logger: false } as const
 
 const server = await startServer({
-  defaults: '0.10',
   player: {
     create: () => ({ level: 1, bag: { 'minecraft:emerald': 100 } as ItemCounts }), // With the starter kit.
     inventory: (hero) => hero.bag,

@@ -8,7 +8,6 @@ type Hero = Chest & { xp: number }
 // In your project, import these from the game: the options of its startServer, and its own logic.
 const spaceIn = ({ bag }: Chest) => Math.max(0, 500 - bag.coin - bag.sword - bag.dirt)
 const game = {
-  defaults: '0.10',
   player: {
     create: (): Hero => ({ xp: 0, bag: { coin: 100, sword: 0, dirt: 0 } }),
     inventory: (hero: Hero) => hero.bag,

@@ -41,7 +41,6 @@ test('a player plays on elsewhere after a crash', async () => {
   await using mesh = new TestMesh()
   const start = (name: string) =>
     mesh.startServer(name, {
-      defaults: '0.10',
       player: { create: () => ({ bag: { 'minecraft:diamond': 64 } }), inventory: (hero) => hero.bag },
     })
   const lobby = await start('lobby-1')

@@ -6,7 +6,6 @@ import { buyAtStall, buyLot, buyOnAccount, collect, listLot, lotsForSale, offer,
 
 await using mesh = new TestMesh()
 const server = await mesh.startServer('city', {
-  defaults: '0.10',
   itemScales: { 'shop:coins': 2 },
   player: { create: () => ({ 'shop:coins': 10_000 }), inventory: (items) => items }, // Coins are counted in cents.
 })

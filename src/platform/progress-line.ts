@@ -9,8 +9,3 @@ export function progressLines(): (text: string) => void {
     process.stderr.write(`${text}\n`)
   }
 }
-
-/** Prints a warning in the way of Node.js, which a program can listen for or turn off by its code. */
-export function warn(code: string, text: string): void {
-  process.emitWarning(text, { code })
-}

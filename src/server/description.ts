@@ -19,7 +19,7 @@ export type Items = ItemCounts | Container<Amount>
 /**
  * What a game says once about its players, or about its chunks with machines. A state is data that JSON can hold, and is saved
  * whole. Give either `inventory` or `inventories`. They are called at every move, so the game may replace any part of the state.
- * With `defaults: '0.10'` a round of hoppers shares those calls, and `spaceFor` and the callbacks of slots must then replace no inventory.
+ * A round of hoppers shares those calls, so `spaceFor` and the callbacks of slots must replace no inventory.
  */
 export interface SaveDescription<State> {
   /**

@@ -25,7 +25,6 @@ import { protectionsOfOptions } from '../saves/core/session-protections.js'
 import { jointSaveOf, withJointSave } from '../saves/groups/joint-store.js'
 import type { SessionOptions } from '../saves/save-options.js'
 import type { SaveSession } from '../saves/session/save-session.js'
-import { type DefaultsVersion, describeMissedDefaults, hasDefault, includesVersion } from './defaults.js'
 import { DescribedStates } from './described-states.js'
 import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, type RoundLookup, stacksOf } from './live-inventory.js'
@@ -35,8 +34,6 @@ const FIRST_LINK_MS = 10_000
 
 /** What a game says about itself, whether it runs for real or in a `TestMesh`. */
 export interface GameOptions<Player, Chunk> {
-  /** Turns on the better defaults of all versions up to this one. A new game gives the latest. See docs/guide/defaults.md. */
-  readonly defaults?: DefaultsVersion | undefined
   /** The game's players. */
   readonly player: SaveDescription<Player>
   /** The chunks that have machines, if the game has any. */
@@ -46,8 +43,6 @@ export interface GameOptions<Player, Chunk> {
    * every 15 minutes, for a week, and a player has at most 50.
    */
   readonly keepEarlier?: KeepEarlierOptions | false | undefined
-  /** False leaves the saves that a crash has stranded to their next load, a backup or a departure. */
-  readonly reconcileAtStart?: boolean | undefined
 }
 
 /** The options of `GameServer.logIn()` and `GameServer.loadChunk()`. */
@@ -157,20 +152,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       store: stores.players,
       open,
       ...readerOf(this.#playerStates),
-      keepsDeals: hasDefault(game.defaults, 'keepsDeals'),
-      withholdsExcess: hasDefault(game.defaults, 'withholdsExcess'),
       chunks: this.#chunkStates && { store: stores.chunks!, ...readerOf(this.#chunkStates) },
     }
-    const missed = describeMissedDefaults(game.defaults)
-    if (missed) this.#access.config.logger.info({}, missed)
     this.#access.lend(open, {
       ...protectionsOfOptions(tuningOf('player', game.player)),
       // A store that the game has made shows this at the first login.
       earlierSaves: typeof game.player.store === 'object' ? undefined : game.keepEarlier !== false,
-      reconcileAtStart: game.reconcileAtStart !== false,
-      defaults: game.defaults !== undefined,
-      defaultsOf09: includesVersion(game.defaults, '0.9'),
-      defaultsOf010: includesVersion(game.defaults, '0.10'),
     })
     this.#watchForCopies(this.#playerStates, stores.players)
     if (this.#chunkStates) this.#watchForCopies(this.#chunkStates, stores.chunks!)
@@ -187,7 +174,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     return { state, session }
   }
 
-  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; with `defaults`, SaveInUseError if another server's game has it; as `logIn` */
+  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; SaveInUseError if another server's game has it; as `logIn` */
   async loadChunk(id: string, options: LoadOptions = {}): Promise<LoadedChunk<Chunk>> {
     const { inventory, session, state } = await this.#load('loadChunk', options, (more) =>
       this.#openChunk(id, more),
@@ -314,16 +301,12 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     more: LoadOptions,
   ): Promise<Loaded<State>> {
     const { description, what } = states
-    const { defaults } = this.#game
     const { observer } = this.#stores
     const id = 'player' in scope ? scope.player : scope.world
     const store = stores.of(id, { from: description.from?.(id) })
     await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
     let state: State | undefined
-    const inventory = inventoryOf(description, () => state, {
-      keepsCounts: hasDefault(defaults, 'keepsCounts'),
-      rounds: hasDefault(defaults, 'sharesLookups') ? this.#rounds : undefined,
-    })
+    const inventory = inventoryOf(description, () => state, this.#rounds)
     let failedWrite: { readonly error: unknown } | undefined
     const write: SessionOptions<State>['write'] = (save, context) =>
       store.write(save, context).catch((error: unknown) => {
@@ -335,11 +318,11 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       write: withJointSave(write, jointSaveOf(store.write)),
       ...tuningOf(what, description),
       isDescribed: true,
-      endsIfRefused: hasDefault(defaults, 'endsRefusedStates') && !more.onSaveFailed,
-      endsGroupSoon: hasDefault(defaults, 'endsGroupsSoon') && !more.onSaveFailed,
-      refusesPlayed: what === 'chunk' && hasDefault(defaults, 'refusesLoadedChunks'),
-      refusesForeignFormer: hasDefault(defaults, 'refusesForeignFormer'),
-      acceptsRetired: what === 'chunk' && hasDefault(defaults, 'loadsRetiredChunks'),
+      endsIfRefused: !more.onSaveFailed,
+      endsGroupSoon: !more.onSaveFailed,
+      refusesPlayed: what === 'chunk',
+      refusesForeignFormer: true,
+      acceptsRetired: what === 'chunk',
       inventory,
       deliverTo: description.deliverTo && ((item, origin) => description.deliverTo!(state!, item, origin)),
       snapshot: () => {

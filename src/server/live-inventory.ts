@@ -27,10 +27,7 @@ export interface RoundLookup {
 export function inventoryOf<State>(
   description: SaveDescription<State>,
   stateOf: () => State | undefined,
-  {
-    keepsCounts,
-    rounds,
-  }: { readonly keepsCounts: boolean; readonly rounds?: RoundLookups<RoundLookup> | undefined },
+  rounds?: RoundLookups<RoundLookup>,
 ): AnyContainer | ReadonlyMap<string, AnyContainer> {
   const named = () => {
     const state = stateOf()
@@ -49,7 +46,6 @@ export function inventoryOf<State>(
       (counts) => {
         const { spaceFor } = description
         return plainInventory(counts, {
-          keepsCounts,
           spaceFor: spaceFor && ((item) => spaceFor(stateOf()!, item, name)),
         }).inventory
       },
@@ -61,7 +57,7 @@ export function inventoryOf<State>(
 
 /** Lists the items of a saved state as its session would count them. */
 export function stacksOf<State>(description: SaveDescription<State>, state: State): SavedStack[] {
-  const inventory = inventoryOf(description, () => state, { keepsCounts: true })
+  const inventory = inventoryOf(description, () => state)
   const containers = inventory instanceof LiveContainers ? [...inventory] : [[undefined, inventory] as const]
   return withOneLookup(inventory, () =>
     containers.flatMap(([by, container]) =>

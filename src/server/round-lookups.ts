@@ -17,7 +17,7 @@ export interface RoundPace {
  * machine would cost the square of a chunk's size.
  *
  * A round visits its machines synchronously, so the game can replace its inventories only after the present job, or within a call of
- * a container of its own making. Either drops all results. Its other callbacks must only read, which is why this needs `defaults`.
+ * a container of its own making. Either drops all results. Its other callbacks must only read.
  */
 export class RoundLookups<Result> {
   /** At most one result for each loaded save, until the end of the present job. */

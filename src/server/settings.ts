@@ -9,7 +9,6 @@ import { NODE_OPTIONS } from '../node/config/node-options.js'
 import { describeUnknown } from '../node/config/option-table.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import { BYTE_ORDER_MARK, type Variables } from '../node/config/variables.js'
-import { checkDefaults, hasDefault } from './defaults.js'
 import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
 import { hasFolder } from './places/has-folder.js'
@@ -20,14 +19,7 @@ const LOCAL_SECRET_NAME = 'mesh.key'
 const SECRET_BYTES = 32
 /** The options of `startServer` and of its descriptions that no variable sets. */
 const ONLY_IN_CODE = [
-  ...([
-    'control',
-    'defaults',
-    'keepEarlier',
-    'metricItems',
-    'reconcileAtStart',
-    'stopOnSignal',
-  ] satisfies (keyof ServerOptions)[]),
+  ...(['control', 'keepEarlier', 'metricItems', 'stopOnSignal'] satisfies (keyof ServerOptions)[]),
   'acceptUpToVersion',
   'identityComponent',
   ...Object.keys(SESSION_TUNING),
@@ -67,11 +59,9 @@ export interface ServerOptions<Player = unknown, Chunk = unknown>
 }
 
 const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true> = {
-  defaults: true,
   player: true,
   chunk: true,
   keepEarlier: true,
-  reconcileAtStart: true,
   saves: true,
   savesConnections: true,
   http: true,
@@ -89,36 +79,15 @@ export function requireServerOptions(options: object): void {
   if (unknown !== undefined) throw new ConfigError(`${unknown}: ${describeUnknown(unknown, names)}`)
 }
 
-/** Takes a game's description out of its options, and turns the node's protections on. @throws ConfigError */
+/** Takes a game's description out of its options. @throws ConfigError */
 export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'logger'>>(
   options: GameOptions<Player, Chunk> & Rest,
 ) {
   checkDescription('player', options?.player)
-  const { chunk, defaults, keepEarlier, ledger = {}, player, reconcileAtStart, ...rest } = options
-  checkDefaults(defaults)
+  const { chunk, keepEarlier, ledger = {}, player, ...rest } = options
   if (chunk !== undefined) checkDescription('chunk', chunk)
-  const game: GameOptions<Player, Chunk> = { defaults, player, chunk, keepEarlier, reconcileAtStart }
-  const forBusyServers = {
-    batchContainers: rest.batchContainers ?? true,
-    beats: rest.beats ?? true,
-    preloadOnTake: rest.preloadOnTake ?? true,
-    preloadHalf: rest.preloadHalf ?? hasDefault(defaults, 'preloadsHalf'),
-  }
-  const withholdUnsaved = rest.withholdUnsaved ?? hasDefault(defaults, 'withholdsUnsaved')
-  return {
-    game,
-    rest: {
-      ...rest,
-      ...forBusyServers,
-      withholdUnsaved,
-      namesakeStaysOut: rest.namesakeStaysOut ?? hasDefault(defaults, 'keepsNamesakesOut'),
-      rationScarceItems: rest.rationScarceItems ?? hasDefault(defaults, 'rationsScarceItems'),
-      rounds: rest.rounds ?? hasDefault(defaults, 'usesRounds'),
-      outlastDisk: rest.outlastDisk ?? hasDefault(defaults, 'outlastsDisk'),
-      spareKeepers: rest.spareKeepers ?? hasDefault(defaults, 'sparesKeepers'),
-      ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }),
-    },
-  }
+  const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier }
+  return { game, rest: { ...rest, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) } }
 }
 
 /** The kind of a server whose options name no kind and no role. A founder has to vote. */

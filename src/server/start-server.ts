@@ -55,7 +55,7 @@ export async function startServer<Player, Chunk = never>(
     context.variables,
     ofNode.environment ?? context.environment,
   )
-  if (settings.node.outlastDisk) context.queueStandardError?.(logger)
+  context.queueStandardError?.(logger)
   requireTakeOver(game, settings.node)
   const connections = connectionsOf(savesConnections, context.variables)
   const place = await openPlace(settings.saves, { connections, environment: context.environment, logger })

@@ -165,7 +165,7 @@ t.test('the ledger shows deals when asked, and a restore reverses them only with
     bob.items['shop:coins'] = 900
   })
   await Promise.all([ann.session.close(), bob.session.close()])
-  const { json, run } = await serve(node, { ...game.saves, keepsDeals: true })
+  const { json, run } = await serve(node, game.saves)
   t.equal((await run(['ledger', '--all'])).stdout, '')
   t.match((await run(['ledger', '--all', '--deals', '--by', 'player:ann'])).stdout, /^(?=.*900).*player:bob/)
 
@@ -188,7 +188,7 @@ t.test('a restore offers a pattern first, and returns the excess only with conse
   await session.storage('yard').take('game:stone', 64)
   Object.assign(items, { 'game:sword': 0, 'game:stone': 0, 'game:brick': 16 })
   await session.close()
-  const { run } = await serve(node, { ...game.saves, withholdsExcess: true })
+  const { run } = await serve(node, game.saves)
   const restore = ['saves', 'restore', '--player', 'ann', '--to', to, '--yes']
   t.match(await run(restore), {
     stdout: /left out.*game:stone/s,

@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { format } from 'node:util'
 import t from 'tap'
-import { matchesIn } from '../matches-in.js'
 import { ROOT } from '../project.js'
 import { FOLDER_PAGES } from './pages.js'
 
@@ -290,12 +289,6 @@ t.test('the examples do what they say', async (t) => {
       from += found!.index + found![0].length
     }
   }
-})
-
-t.test('every example of startServer has the better defaults', async (t) => {
-  const read = (name: string) => readFileSync(join(EXAMPLES, name), 'utf8')
-  for (const [name, options] of matchesIn(readdirSync(EXAMPLES), read, /startServer\((.*\n.*)/g))
-    t.match(options.includes('...game') ? read(name) : options, "defaults: '0.10',", name)
 })
 
 t.test("the README's example says the same when it is run again", async (t) => {

@@ -35,7 +35,7 @@ t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => 
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const save = { create: (): ItemCounts => ({ coal: 8 }), inventory: (items: ItemCounts) => items }
-  const start = (name: string) => mesh.startServer(name, { defaults: '0.10', player: save, chunk: save })
+  const start = (name: string) => mesh.startServer(name, { player: save, chunk: save })
   await start('keeper')
   const chunk = await mesh.passUntil((await start('mine')).loadChunk('w/0,0'))
   await mesh.pass(5_000)
@@ -57,7 +57,6 @@ t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => 
 t.test("a broken block's pile leaves alone a later block of the same storage", async (t) => {
   await using mesh = new TestMesh()
   const server = await mesh.startServer('mine', {
-    defaults: '0.10',
     player: { create: (): ItemCounts => ({}), inventory: (items) => items },
     chunk: { create: (): Record<string, ItemCounts> => ({}), inventories: (piles) => piles },
   })
@@ -80,7 +79,6 @@ t.test("a broken block's pile leaves alone a later block of the same storage", a
 t.test('blocks of one storage break one by one, or together, whatever their ids', async (t) => {
   await using mesh = new TestMesh()
   const server = await mesh.startServer('mine', {
-    defaults: '0.10',
     player: { create: (): ItemCounts => ({}), inventory: (items) => items },
     chunk: { create: (): Record<string, ItemCounts> => ({}), inventories: (piles) => piles },
   })

@@ -30,7 +30,6 @@ const GOODS = ['game:coin', 'game:sword']
 
 function gameWith(bag: ItemCounts) {
   return {
-    defaults: '0.10',
     itemScales: { [MONEY]: 2 },
     player: { create: () => ({ bag }), inventory: (hero: { bag: ItemCounts }) => hero.bag },
     chunk: {
@@ -350,7 +349,7 @@ const OLD_ACCOUNTS = [...existing.oldAccounts]
 const existingGame: Game = (seeds) =>
   testGame({
     ...seeds,
-    game: { defaults: '0.10', player: existing.player },
+    game: { player: existing.player },
     settleMs: 4_000,
     shared() {
       for (const [key, account] of OLD_ACCOUNTS) existing.oldAccounts.set(key, account)

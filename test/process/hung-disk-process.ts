@@ -18,7 +18,6 @@ real.openAppend = async (...call: Parameters<Disk['openAppend']>) => {
 }
 
 const server = await startServer({
-  defaults: '0.10',
   environment,
   dataDir: `${directory}/data`,
   saves: `${directory}/saves`,

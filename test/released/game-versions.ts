@@ -21,7 +21,7 @@ export async function checkVersionedSaves(
   const servers = new Servers(t)
   const saves = await place.create(t, servers.directory)
   const start = (build: Build, version: number) =>
-    servers.startGame(build, 'hub', { ...HUB, ...marketOf(version), defaults: '0.9', saves })
+    servers.startGame(build, 'hub', { ...HUB, ...marketOf(version), saves })
   await (await meet(await start(release, 3))).deal()
   await servers.stop()
 
@@ -36,10 +36,9 @@ export async function checkVersionedSaves(
 export async function checkMixedVersions(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   const saves = join(servers.directory, 'saves')
-  const old = await servers.startGame(release, 'hub', { ...HUB, ...marketOf(3), defaults: '0.9', saves })
+  const old = await servers.startGame(release, 'hub', { ...HUB, ...marketOf(3), saves })
   const current = await servers.startGame(today, 'mine', {
     ...marketOf(4),
-    defaults: '0.10',
     saves,
     peers: [old.node.address],
   })

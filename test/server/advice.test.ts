@@ -12,7 +12,6 @@ import { until } from '../until.js'
 async function start(t: Test, folder: string, variables = {}) {
   const { logger, warnings } = warningsOf()
   const server = await startServer({
-    defaults: '0.10',
     player: { create: () => ({ visits: 0, bag: { gold: 64 } }), inventory: (hero) => hero.bag },
     serverId: 'home',
     itemNamespace: 'game',
@@ -61,7 +60,7 @@ t.test('a mistyped option gets the one that was meant, and leaves no files', asy
   const startWith = (name: string) => startServer({ player, dataDir, variables: {}, [name]: true })
   await t.rejects(startWith('save'), { name: 'ConfigError', message: /^save: .*did you mean saves\?/ })
   await t.rejects(startWith('serverID'), /did you mean serverId\?/)
-  await t.rejects(startWith('xyzzy'), /the options are defaults, player, .*clusterId/)
+  await t.rejects(startWith('xyzzy'), /^xyzzy: /)
   t.strictSame(readdirSync(dataDir), [])
 })
 

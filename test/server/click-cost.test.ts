@@ -24,7 +24,6 @@ async function callbacksOf(
       stackSize: () => 64,
     })
   const server = await mesh.startServer('zone', {
-    defaults: '0.9',
     player: { create: () => ({ 'game:coin': 0 }), inventory: (bag) => bag },
     chunk: {
       create: (): { chests: Chests } => ({

@@ -22,7 +22,7 @@ function network(t: Test) {
   const logger = { debug() {}, info() {}, warn: note, error: note }
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 120_000 })
   async function start<State>(name: string, player: SaveDescription<State>) {
-    const server = await mesh.startServer(name, { defaults: '0.9', player, chunk: player, logger })
+    const server = await mesh.startServer(name, { player, chunk: player, logger })
     await until(server.node.ready)
     return server
   }

@@ -295,7 +295,6 @@ t.test('doctor names each protection that a server has turned off, even before a
   const cases = {
     ledger: { ledger: false },
     keepEarlier: { keepEarlier: false, player: { ...player, store: 'without-earlier' } },
-    reconcileAtStart: { reconcileAtStart: false },
     takeOverAfterMs: off({ takeOverAfterMs: undefined }),
     takeOverSilentAfterMs: off({ takeOverSilentAfterMs: undefined }),
     autosaveMs: off({ autosaveMs: undefined }),

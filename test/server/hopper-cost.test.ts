@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { Container } from '../../src/index.js'
-import type { ItemCounts, SaveDescription } from '../../src/server.js'
+import type { SaveDescription } from '../../src/server.js'
 import { slotContainer } from '../../src/server.js'
 import { TestMesh } from '../../src/testing.js'
 
@@ -24,7 +24,6 @@ const each = <Result>({ hoppers }: Chunk, make: (slots: (Slot | null)[], name: s
 async function factory(mesh: TestMesh, count: number, inventories: SaveDescription<Chunk>['inventories']) {
   const names = Array.from({ length: count }, (_, x) => `hopper:${x}`)
   const server = await mesh.startServer('zone', {
-    defaults: '0.10',
     player: { create: () => ({}), inventory: (bag) => bag },
     chunk: {
       create: (): Chunk => ({
@@ -135,38 +134,6 @@ for (const kind of ['own', 'changed after its attachment'])
     await mesh.pass(20_000)
     t.same(counts(), { stored: 192, left: 0 })
   })
-
-t.test("without the defaults of 0.10, even a description's spaceFor may replace an inventory", async (t) => {
-  await using mesh = new TestMesh()
-  let isStale = false
-  const server = await mesh.startServer('zone', {
-    defaults: '0.9',
-    player: { create: () => ({}), inventory: (bag) => bag },
-    chunk: {
-      create: (): Record<string, ItemCounts> => ({ furnace: {} }),
-      inventories: (machines) => ({ ...machines }),
-      spaceFor(machines) {
-        if (isStale) machines.furnace = { ...machines.furnace }
-        isStale = false
-        return 64
-      },
-    },
-  })
-  const { anchors, containerTransfers } = server.node
-  const place = { world: 'w', position: { x: 0, y: 0, z: 0 } }
-  server.node.storage('base').deposit(COAL, 20)
-  const anchor = await mesh.passUntil(anchors.create({ storage: 'base', ...place }))
-  await mesh.passUntil(
-    containerTransfers.create({ anchor: anchor.id, direction: 'output', rate: 4, ...place }),
-  )
-  const chunk = await mesh.passUntil(server.loadChunk('w/0,0'))
-  await mesh.passUntil(chunk.attach('furnace', place))
-  for (let tick = 0; tick < 80; tick++) {
-    isStale = true
-    await mesh.pass(100)
-  }
-  t.same(chunk.state.furnace, { [COAL]: 20 })
-})
 
 t.test('a hopper that the game hands out as a copy doubles nothing', async (t) => {
   await using mesh = new TestMesh()

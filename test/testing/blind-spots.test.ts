@@ -6,15 +6,14 @@ import { type Counts, give, move } from './planted-game.js'
 type Hero = { bag: Counts; gold: number; stats: { xp: number }; mail: Counts[]; jobs: number; isNew: boolean }
 type Test = GameTest<Hero, never, Set<Hero>>
 
-const gameOf = (defaults: '0.9' | '0.10') => ({
-  defaults,
+const GAME = {
   player: {
     create: (): Hero => ({ bag: { ore: 500 }, gold: 100, stats: { xp: 0 }, mail: [], jobs: 0, isNew: true }),
     inventory: ({ bag }: Hero) => bag,
   },
-})
+}
 const BRIEF = {
-  game: gameOf('0.10'),
+  game: GAME,
   seeds: 1,
   steps: 30,
   servers: 1,
@@ -87,16 +86,12 @@ const blind: [string, Test['actions'], RegExp][] = [
 ]
 
 for (const [what, actions, message] of blind)
-  t.test(`a test fails for ${what}, and under earlier defaults warns`, async (t) => {
+  t.test(`a test fails for ${what}`, async (t) => {
     await t.rejects(testGame<Hero, never, Set<Hero>>({ ...BRIEF, actions }), { message })
-    const emitted = t.capture(process, 'emitWarning')
-    const { warnings } = await testGame<Hero, never, Set<Hero>>({ ...BRIEF, game: gameOf('0.9'), actions })
-    t.match(warnings.join('\n'), message)
-    t.equal(emitted().length, warnings.length)
   })
 
 t.test('an action counts wherever and whenever it has moved items', async (t) => {
-  const { actions, warnings } = await testGame<Hero, never, Set<Hero>>({
+  const { actions } = await testGame<Hero, never, Set<Hero>>({
     ...BRIEF,
     steps: 80,
     seeds: 2,
@@ -123,7 +118,6 @@ t.test('an action counts wherever and whenever it has moved items', async (t) =>
         node.storage('left').tryWithdraw('ore', 1) && node.storage('right').deposit('ore', 1),
     },
   })
-  t.strictSame(warnings, [])
   t.ok(actions.bless! > 0 && actions.shift! > 0)
 })
 
@@ -139,75 +133,49 @@ t.test("a story shows the ticks that have moved items, and hides none of a name'
   t.ok(message.length < 50_000)
 })
 
-t.test('under earlier defaults, chance in a tick or in another save does not fail a test', async (t) => {
-  t.capture(process, 'emitWarning')
+t.test('chance in a tick or in another save fails a test', async (t) => {
   let count = 0
-  const test = (defaults: '0.9' | '0.10') =>
-    testGame({
-      ...BRIEF,
-      game: {
-        ...gameOf(defaults),
-        chunk: {
-          create: (): Record<string, Counts> => ({ chest: { ore: 1 } }),
-          inventories: (piles) => piles,
-        },
+  const test = testGame({
+    ...BRIEF,
+    game: {
+      ...GAME,
+      chunk: {
+        create: (): Record<string, Counts> => ({ chest: { ore: 1 } }),
+        inventories: (piles) => piles,
       },
-      async boot({ server, sleep }) {
-        const chunk = await server.loadChunk('field')
-        const shuffle = async () => {
-          for (; ; await sleep(400)) {
-            const [name, pile] = Object.entries(chunk.state)[0]!
-            chunk.state[name] = {}
-            Object.assign(chunk.state, { [`pile${count++}`]: pile })
-          }
+    },
+    async boot({ server, sleep }) {
+      const chunk = await server.loadChunk('field')
+      const shuffle = async () => {
+        for (; ; await sleep(400)) {
+          const [name, pile] = Object.entries(chunk.state)[0]!
+          chunk.state[name] = {}
+          Object.assign(chunk.state, { [`pile${count++}`]: pile })
         }
-        void shuffle()
-        return chunk
-      },
-      actions: {
-        drop: ({ app, me, server }) =>
-          server.together([me.session, app.session], () => {
-            me.state.bag.ore! -= 1
-            app.state[`pile${count++}`] = { ore: 1 }
-          }),
-      },
-    })
-  t.match((await test('0.9')).warnings, [/Seed 1 does not repeat/])
-  await t.rejects(test('0.10'), { message: /Seed 1 does not repeat/ })
-})
-
-t.test('under earlier defaults, the items are counted around ticks only for a story', async (t) => {
-  let [ticks, counts] = [0, 0]
-  const old = { ...BRIEF, game: gameOf('0.9'), actions: { deposit }, settleMs: 60_000 }
-  const itemsIn = () => {
-    counts++
-    return {}
-  }
-  await testGame<Hero, never, Set<Hero>>({
-    ...old,
-    itemsIn,
-    boot({ sleep }) {
-      const loop = async () => {
-        for (; ; ticks++) await sleep(50)
       }
-      void loop()
-      return new Set()
+      void shuffle()
+      return chunk
+    },
+    actions: {
+      drop: ({ app, me, server }) =>
+        server.together([me.session, app.session], () => {
+          me.state.bag.ore! -= 1
+          app.state[`pile${count++}`] = { ore: 1 }
+        }),
     },
   })
-  t.ok(counts < ticks / 5, `${counts} counts in ${ticks} ticks`)
-  const minting = ticking((hero) => give(hero.bag, 'ore', 1))
-  await t.rejects(testGame<Hero, never, Set<Hero>>({ ...old, ...minting }), { message: /s1 ticks, \w+ \(\+/ })
+  await t.rejects(test, { message: /Seed 1 does not repeat/ })
 })
 
 const chestOf = (ore: number) => `game:chest{items:[{id:"game:box",items:[{count:${ore},id:"ore",slot:0}]}]}`
 
 /** A player packs ore into a box, which is in a chest. */
-function packing(defaults: '0.9' | '0.10', taken: number, more: Partial<Test> = {}) {
-  const { player } = gameOf(defaults)
+function packing(taken: number, more: Partial<Test> = {}) {
+  const { player } = GAME
   const create = () => ({ ...player.create(), bag: { ore: 500, [chestOf(1)]: 1 } })
   return testGame<Hero, never, Set<Hero>>({
     ...BRIEF,
-    game: { defaults, player: { ...player, create } },
+    game: { player: { ...player, create } },
     actions: {
       pack({ me: { state } }) {
         const [chest] = Object.entries(state.bag).find(([item, amount]) => item.includes('chest') && amount)!
@@ -220,43 +188,17 @@ function packing(defaults: '0.9' | '0.10', taken: number, more: Partial<Test> = 
   })
 }
 
-t.test(
-  'the contents of boxes are counted, and under earlier defaults a wrong count of them warns',
-  async (t) => {
-    t.capture(process, 'emitWarning')
-    await t.rejects(packing('0.10', 0), { message: /^\d+ minecraft:ore duplicated/ })
-    t.match((await packing('0.9', 0)).warnings, [/ends with \+\d+ minecraft:ore if the contents of boxes/])
-    await t.rejects(packing('0.9', 6), { message: /^\d+ minecraft:ore lost/ })
-    for (const defaults of ['0.9', '0.10'] as const) t.strictSame((await packing(defaults, 5)).warnings, [])
-    t.strictSame((await packing('0.10', 0, { notItems: ['items'] })).warnings, [])
-    const countAs: Test['countAs'] = ({ id, text }) => (id.startsWith('game:') ? id : text)
-    t.strictSame((await packing('0.10', 5, { countAs })).warnings, [])
-  },
-)
-
-t.test('under earlier defaults, countAs need not know what boxes hold', async (t) => {
-  t.capture(process, 'emitWarning')
-  const countAs: Test['countAs'] = ({ id }) => {
-    if (id === 'game:box') throw new Error('no such item in the catalogue')
-    return id
-  }
-  const create = () => ({ ...gameOf('0.9').player.create(), bag: { ore: 500, 'game:chest{items:[]}': 1 } })
-  const test = testGame<Hero, never, Set<Hero>>({
-    ...BRIEF,
-    game: { defaults: '0.9', player: { ...gameOf('0.9').player, create } },
-    countAs,
-    actions: {
-      relabel({ me: { state } }) {
-        delete state.bag['game:chest{items:[]}']
-        state.bag[chestOf(1)] = 1
-      },
-    },
-  })
-  await t.resolves(test)
+t.test('the contents of boxes are counted', async (t) => {
+  await t.rejects(packing(0), { message: /^\d+ minecraft:ore duplicated/ })
+  await t.rejects(packing(6), { message: /^\d+ minecraft:ore lost/ })
+  await t.resolves(packing(5))
+  await t.resolves(packing(0, { notItems: ['items'] }))
+  const countAs: Test['countAs'] = ({ id, text }) => (id.startsWith('game:') ? id : text)
+  await t.resolves(packing(5, { countAs }))
 })
 
 t.test('a correct game passes with full and stalled disks', async (t) => {
-  const { warnings } = await testGame<Hero, never, Set<Hero>>({
+  const { faults } = await testGame<Hero, never, Set<Hero>>({
     ...BRIEF,
     seeds: 3,
     steps: 100,
@@ -267,7 +209,7 @@ t.test('a correct game passes with full and stalled disks', async (t) => {
       fetch: async ({ me: { session } }) => void (await session.storage('guild').take('ore', 2)),
     },
   })
-  t.strictSame(warnings, [])
+  t.ok(faults['full disk']! > 0 && faults['stalled disk']! > 0)
 })
 
 t.test('a misspelt worth is named, and a price that no seed needs is not', async (t) => {
@@ -283,6 +225,6 @@ t.test('a misspelt worth is named, and a price that no seed needs is not', async
       },
     })
   await t.rejects(minting('ore', { ores: 1 }), { message: /without a worth.*: minecraft:ore\. .*: ores\./ })
-  t.strictSame((await minting('ore', { ore: 0, gem: 9 })).warnings, [])
+  await t.resolves(minting('ore', { ore: 0, gem: 9 }))
   await t.rejects(minting(chestOf(2), { ore: 1 }), { message: /profit of 2.*an earlier step has used up/ })
 })

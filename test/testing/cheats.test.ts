@@ -8,7 +8,7 @@ type Actions = GameTest<Bag>['actions']
 const spaceFor = (bag: Bag) => Math.max(0, 1_000 - bag.coin - bag.sword - bag.dirt)
 const player = { create: () => ({ coin: 100, sword: 5, dirt: 0 }), inventory: (bag: Bag) => bag, spaceFor }
 const BRIEF = {
-  game: { defaults: '0.10', player },
+  game: { player },
   worth: { coin: 1, sword: 8 },
   ...{ seeds: 2, steps: 100, servers: 1, faults: [], shrinkRuns: 0, onProgress() {} },
 } as const
@@ -113,7 +113,6 @@ t.test('fill fills slots, and only the inventory that it names', async (t) => {
   await testGame({
     ...BRIEF,
     game: {
-      defaults: '0.10',
       player: {
         create: () => ({ bag: [null, null] as Slots, worn: [null] as Slots }),
         inventories: ({ bag, worn }) => ({ bag: slots(bag), worn: slots(worn) }),
@@ -128,7 +127,6 @@ t.test('fill fills slots, and only the inventory that it names', async (t) => {
 
 t.test('what cannot be played is refused', async (t) => {
   const unlimited = {
-    defaults: '0.10',
     player: { create: player.create, inventory: player.inventory },
   } as const
   const cases: [Partial<GameTest<Bag, never>>, RegExp][] = [

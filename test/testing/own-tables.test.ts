@@ -4,7 +4,7 @@ import { testGame } from '../../src/testing.js'
 t.test("testGame counts the items in a game's own tables", async (t) => {
   const collectMail = (deletesRow: boolean) =>
     testGame({
-      game: { defaults: '0.9', player: { create: () => ({ coin: 0 }), inventory: (bag) => bag } },
+      game: { player: { create: () => ({ coin: 0 }), inventory: (bag) => bag } },
       shared: () => ({ coin: 100 }),
       itemsIn: (mail) => mail,
       actions: {

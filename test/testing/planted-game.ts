@@ -49,7 +49,6 @@ export function plantedGame(mistake?: Mistake): GameTest<Hero, Chunk, App, void,
 
   /** The newer build adds the pouch. */
   const build = (isOlder: boolean): ServerOptions<Hero, Chunk> => ({
-    defaults: '0.9',
     player: {
       create(name, node) {
         if (mistake === 'import inside create') {

@@ -5,7 +5,7 @@ import { COIN, type Counts, give, move } from './planted-game.js'
 type Hero = { bag: Counts }
 
 const description = { create: (): Hero => ({ bag: { [COIN]: 100 } }), inventory: ({ bag }: Hero) => bag }
-const game = { defaults: '0.9', player: description } as const
+const game = { player: description } as const
 const BRIEF = { game, seeds: 1, steps: 30, shrinkRuns: 0, onProgress() {} }
 const actions: GameTest<Hero>['actions'] = {
   deposit: ({ int, me }) => me.session.storage('guild').insert(COIN, int(1, 20)),

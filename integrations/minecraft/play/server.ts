@@ -67,7 +67,6 @@ for (const [block, { x, y, z }] of [
 
 const { chunk, player } = describeSaves(server, saveDirectory, () => asLoose(STARTER_KIT))
 const game = await startServer({
-  defaults: '0.10',
   player: checkpoints ? behindProxy(player) : withoutCheckpoints(player, 'players'),
   chunk: checkpoints ? chunk : withoutCheckpoints(chunk, 'chunks'),
   saves: saveDirectory,

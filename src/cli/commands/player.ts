@@ -11,8 +11,8 @@ const SAVE_ID = /^[0-9a-f]{12}$/
 const RESTORING = `
 The player gets the items of the earlier save, together with every move through a storage since. What was lost outside
 storages returns, and what was gained outside them goes. The rest of the save stays. The player must be offline.
-With defaults: '0.9', what deals have given away and brought stays too, unless you pass --reverse-deals.
-With defaults: '0.10', no kind rises above what the earlier save had, less what was banked since, unless you consent.
+What deals have given away and brought stays too, unless you pass --reverse-deals.
+No kind rises above what the earlier save had, less what was banked since, unless you consent.
 To return one loss, use --pattern. It takes nothing away, so name nothing that the player may have crafted with.
 A unique item that somebody still has is left out, and the plan says who has it.
 Saves that the Java client stores are not covered.`

@@ -28,7 +28,7 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   awaitDatabase(ping: (signal: AbortSignal) => Promise<unknown>): void
   /** Has a store compared with those of the other servers, even before its first login. */
   guardStore(holds: SaveKind, store: ProbedStore): void
-  /** Lends the game's saves, and may have the stranded ones reconciled in the background. */
+  /** Lends the game's saves, and has the stranded ones reconciled in the background. */
   lend(open: OpenOffline, described: NonNullable<NodeCore['saves']['status']['described']>): void
 }
 
@@ -49,7 +49,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     lend(open, described) {
       core.saves.status.described = described
       lendSaves(core, open)
-      if (described.reconcileAtStart) void reconcileOnceConfirmed(core)
+      void reconcileOnceConfirmed(core)
     },
   }
 }

@@ -54,7 +54,7 @@ export interface RestorePlanOptions {
   readonly acceptDoubling?: boolean | undefined
   /**
    * The owner's consent to reversing the player's side of all deals since, as after a theft or a drop that has burnt. The partners
-   * keep what they have got. Without `LentSaves.keepsDeals`, every restore does that.
+   * keep what they have got.
    */
   readonly reverseDeals?: boolean | undefined
   /** How long to wait for the ledgers of the other servers, in milliseconds. The default is 5,000. */

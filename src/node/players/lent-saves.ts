@@ -37,10 +37,6 @@ export interface LentSaves {
   readonly version?: number | undefined
   /** The saves of chunks with machines, in which a restore looks for the unique items that it would bring back. */
   readonly chunks?: LentChunks | undefined
-  /** Whether a restore leaves in place what deals have given away and brought. `startServer` sets it with `defaults: '0.9'`. */
-  readonly keepsDeals?: boolean | undefined
-  /** Whether a restore needs consent to return the plan's `excess`. `startServer` sets it with `defaults: '0.10'`. */
-  readonly withholdsExcess?: boolean | undefined
 }
 
 /** The saves of a game's chunks. They are only read. */
@@ -61,12 +57,7 @@ export function checkLentSaves(call: string, saves: LentSaves): LentSaves {
     itemsOf: true,
     version: true,
     chunks: true,
-    keepsDeals: true,
-    withholdsExcess: true,
   })
-  for (const name of ['keepsDeals', 'withholdsExcess'] as const)
-    if (saves[name] !== undefined && typeof saves[name] !== 'boolean')
-      throw new InvalidArgumentError(`${call}: saves.${name} must be true or false`)
   for (const name of ['open', 'itemsOf'] as const)
     if (saves[name] !== undefined && typeof saves[name] !== 'function')
       throw new InvalidArgumentError(`${call}: saves.${name} must be a function`)

@@ -70,7 +70,7 @@ export interface RestorePlan {
   /**
    * By how much the restore would raise each kind above its amount in the earlier save, less what the player has banked or dealt away since.
    * The player has got that many since, and may have used them up, placed them or crafted with them.
-   * With `LentSaves.withholdsExcess` they are `withheld`, and otherwise they return.
+   * They are `withheld` unless the owner consents.
    */
   readonly excess: readonly ItemAmount[]
   /** What a whole restore would take away, and a `pattern` lets the player keep. If it was made of what returns, that is doubled. */
@@ -154,7 +154,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const ledgers = await linesAfterMark(core, checkpointOf(choice, player), request)
   const moves = netMovesOf(ledgers, history)
   const deals = netDealsOf(ledgers, history)
-  const keepsDeals = saves.keepsDeals === true && !request.reverseDeals
+  const keepsDeals = !request.reverseDeals
   const dealsUncovered = doubtsAboutDeals(core, ledgers, {
     earlier: save.state,
     present: damaged ? undefined : player.state,
@@ -185,7 +185,6 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
 
   const { found, unsearched } = await findUniques(core, request, uniques, proposal)
   const objections = objectionsTo(proposal, found, guessesOf(ledgers, history, keepsDeals))
-  // Without the defaults of 0.9 this needs no consent, because released programs give none.
   const ofCounts = [
     ...doubtsAboutCount('earlier', earlier, current),
     ...doubtsAboutCount('present', current, earlier),
@@ -195,13 +194,8 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     proposal,
     {
       ...objections,
-      gaps: [
-        ...gapsOf(ledgers, player),
-        ...(keepsDeals ? dealsUncovered : []),
-        ...(saves.keepsDeals ? ofCounts : []),
-      ],
+      gaps: [...gapsOf(ledgers, player), ...(keepsDeals ? dealsUncovered : []), ...ofCounts],
       replacesDamaged,
-      withholdsExcess: saves.withholdsExcess,
     },
     request,
   )
@@ -210,7 +204,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const present = damaged ? Buffer.from(damaged.bytes).toString('base64') : (player.mark?.text ?? '')
   const plan: RestorePlan = {
     save: shownSave(save, scope),
-    revision: revisionOf(present, save.id, objections, saves.withholdsExcess ? decision.excess : []),
+    revision: revisionOf(present, save.id, objections, decision.excess),
     replacesDamaged,
     changes: decision.made.map(withText),
     withheld: decision.withheld.map(({ findings, ...change }) =>
@@ -218,7 +212,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
     ),
     excess: decision.excess.map(withText),
     kept: proposal.kept.map(({ amount, item }) => withText({ item, amount: -amount })),
-    unsearched: [...unsearched, ...(saves.keepsDeals ? [] : ofCounts)],
+    unsearched,
     moves: moves.map(withText),
     deals: deals.map(withText),
     keepsDeals,

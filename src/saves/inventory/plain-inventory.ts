@@ -27,8 +27,6 @@ export interface ItemMap {
 export interface PlainInventoryOptions {
   /** How many more of an item fit. By default there is no limit. */
   readonly spaceFor?: ((item: PreparedItem) => number) | undefined
-  /** @internal Keeps an emptied count at 0 unless its item has data, and spells a new item as the game spells others. */
-  readonly keepsCounts?: boolean
 }
 
 /** The three options of `Saves.open()` that `plainInventory()` provides. */
@@ -45,16 +43,15 @@ export interface PlainInventory {
  * Makes a player's inventory of a record or a `Map` of counts. Spread the result into the options of `Saves.open()`. The
  * session changes the counts in place, and the game may do so too. Whatever they hold before a first login is the starter kit.
  *
- * An item that arrives gets its canonical text, such as `minecraft:diamond`, unless the game already counts it under
- * another spelling. An item whose count reaches 0 loses its key. Give each login counts of its own.
+ * A new item is spelt with or without its namespace, as the other items are, or else as the game's own calls spell them. An emptied
+ * count stays at 0, unless its item has data. Give each login counts of its own.
  * @throws InvalidArgumentError
  */
 export function plainInventory(
   items: ItemCounts | ItemMap,
   options: PlainInventoryOptions = {},
 ): PlainInventory {
-  requireKnownOptions('plainInventory', options, { spaceFor: true, keepsCounts: true })
-  const { keepsCounts } = options
+  requireKnownOptions('plainInventory', options, { spaceFor: true })
   const counts = mapOf(items)
   /** Caches the key of each name, because parsing a filled box costs far more than a move. `namesOf` removes unused names. */
   const keys = new Map<string, string>()
@@ -70,7 +67,7 @@ export function plainInventory(
   const add = (item: PreparedItem, name: string, change: number) => {
     const amount = held(name) + change
     // Items with data come in countless variants, whose zeros would make a save grow for ever.
-    if (amount === 0 && !(keepsCounts && item.text === item.id)) counts.delete(name)
+    if (amount === 0 && item.text !== item.id) counts.delete(name)
     else counts.set(name, amount)
   }
   const keyOf = (name: string) => {
@@ -97,9 +94,8 @@ export function plainInventory(
     return isShort && keyOf(short) === key ? short : text
   }
   const nameFor = (item: PreparedItem) => {
-    if (!keepsCounts) return (counts.get(item.text) === undefined && namesOf(item)[0]) || item.text
     const names = namesOf(item)
-    // A server without `keepsCounts` may have added the canonical text beside the game's own spelling.
+    // A stored record may have the canonical text beside the game's own spelling.
     return names.find((name) => name !== item.text) ?? names[0] ?? spell(item)
   }
   const spaceFor = (item: PreparedItem) => {
@@ -135,7 +131,7 @@ export function plainInventory(
         const stacks: { item: string; amount: number }[] = []
         for (const item of counts.keys()) {
           const amount = listed(item)
-          if (amount !== 0 || !keepsCounts) stacks.push({ item, amount })
+          if (amount !== 0) stacks.push({ item, amount })
         }
         return stacks
       },

@@ -20,10 +20,7 @@ export interface SaveActivity {
 /** What the status, `doctor` and a backup learn of a server's saves, including those of games in other processes. */
 export class SaveStatus {
   /** The protections that a game has described to `silo-mesh/server`, which are known before any login. */
-  described:
-    | (SessionProtections &
-        Readonly<Record<'defaults' | 'defaultsOf09' | 'defaultsOf010' | 'reconcileAtStart', boolean>>)
-    | undefined
+  described: SessionProtections | undefined
   /** Set until the database that was named to `silo-mesh/server` first answers. `problem` tells of the latest attempt. */
   unreachedDatabase: { readonly problem?: string } | undefined
 

@@ -23,29 +23,25 @@ export class BlindSpots {
   /** The places that have started real timers, at most `MAX_NAMED`. */
   private readonly timers = new Set<string>()
   private readonly prices = new PriceCoverage()
-  /** Describes the first seed whose count is wrong with the contents of boxes. */
-  private ofBoxes: string | undefined
 
   constructor(private readonly test: GameTestSettings) {
     this.effects = Object.fromEntries(Object.keys(test.actions).map((name) => [name, 0]))
     this.moves = { ...this.effects }
   }
 
-  add(story: Story, { seed }: Plan): void {
+  add(story: Story): void {
     for (const { action, hasChangedSave, hasMovedItems } of story.deeds) {
       if (hasMovedItems) this.moves[action!.name]! += 1
       if (hasMovedItems || hasChangedSave) this.effects[action!.name]! += 1
     }
     for (const place of story.timers) if (this.timers.size < MAX_NAMED) this.timers.add(place)
     this.prices.add(story.prices)
-    if (!story.surplusInBoxes.isEmpty)
-      this.ofBoxes ??= `Seed ${seed} ends with ${printable(story.surplusInBoxes.describe('+'))} if the contents of boxes are counted too. That is a dupe or a loss, unless the test declares packing and unpacking with made, which it need not.`
   }
 
-  describeAll(): string[] {
-    return [this.describeTimers(), this.describeUncounted(), this.ofBoxes, this.describePrices()].flatMap(
-      (text) => text ?? [],
-    )
+  /** Describes all that the seeds have left untested, except for real timers, which end the test at once. */
+  async describeAll(trial: Trial): Promise<string[]> {
+    const idle = describeIdle(await this.idleActions(trial))
+    return [this.describeUncounted(), this.describePrices(), idle].flatMap((text) => text ?? [])
   }
 
   describeTimers(): string | undefined {
@@ -65,13 +61,13 @@ export class BlindSpots {
     return `These fields of saves have changed and are not counted, so a dupe of what they hold would pass: ${listOf(fields)}. Keep money and items in an inventory of the description, and list other fields in notItems, as in notItems: ['xp'].`
   }
 
-  /** The actions that have hardly ever moved a counted item. Those that are `inert` have not even changed a save. */
-  async idleActions(trial: Trial): Promise<{ idle: string[]; inert: string[] }> {
+  /** The actions that have hardly ever moved a counted item. */
+  private async idleActions(trial: Trial): Promise<string[]> {
     const needed = Math.floor(this.test.seeds / SEEDS_PER_EFFECT)
     const idle: string[] = []
     for (const [name, count] of Object.entries(this.moves))
       if (count < Math.max(1, needed) && !(await this.matters(name, trial))) idle.push(name)
-    return { idle, inert: idle.filter((name) => this.effects[name]! < needed) }
+    return idle
   }
 
   /**
@@ -99,6 +95,7 @@ function listOf(names: readonly string[]): string {
   return printable(names.slice(0, MAX_NAMED).join(', ')) + more
 }
 
-export function describeIdle(names: readonly string[], what: string): string {
-  return `This test shows too little, because these actions hardly ever ${what}: ${names.join(', ')}. Give the players or the stock what they need, keep what they move in an inventory, or make each a part of an action that moves items.`
+function describeIdle(names: readonly string[]): string | undefined {
+  if (names.length === 0) return undefined
+  return `This test shows too little, because these actions hardly ever moved or made a counted item: ${names.join(', ')}. Give the players or the stock what they need, keep what they move in an inventory, or make each a part of an action that moves items.`
 }

@@ -122,11 +122,7 @@ export async function count(
   if (!inTables.isEmpty) found.push(`the game's tables have ${inTables.describe()}`)
   for (const stock of [...Object.values(test.stock), stage.sharedStock])
     surplus.subtract(counter.declared(stock))
-  const unpacked = named(forContents(stage), hosts, withContents(surplus, counter, test.notItems))
-  // A test from before 0.10 may have declared packing as consumption, since it did not count what boxes hold.
-  const wrong = test.isStrict || unpacked.isEmpty ? unpacked : named(stage, hosts, surplus)
-  if (wrong.isEmpty) story.surplusInBoxes.add(unpacked)
-  for (const [item, amount] of wrong)
+  for (const [item, amount] of named(stage, hosts, withContents(surplus, counter, test.notItems)))
     story.fail(
       amount > 0n ? 'duplicated' : 'lost',
       amount > 0n ? `${amount} ${item} duplicated` : `${-amount} ${item} lost`,
@@ -160,19 +156,6 @@ function holdingsOf(stage: Stage, hosts: readonly Host[]): GameHoldings {
 
 function filledStorages(hosts: readonly Host[]): [string, ItemSums][] {
   return [...storagesOf(hosts)!].filter(([, items]) => !items.isEmpty)
-}
-
-/** The `countAs` of a test from before 0.10 has never been shown what boxes hold, and may know only the items that saves have. */
-function forContents(stage: Stage): Stage {
-  const { test } = stage
-  const countAs: typeof test.countAs = (item) => {
-    try {
-      return test.countAs(item)
-    } catch {
-      return item.id
-    }
-  }
-  return test.isStrict ? stage : { ...stage, test: { ...test, countAs } }
 }
 
 /** Sums items under the names that `countAs` gives them. */

@@ -22,8 +22,7 @@ export type GameFault =
   | 'full disk'
   | 'stalled disk'
 
-/** The faults of a test that names none, before `defaults: '0.10'`. */
-export const FORMER_GAME_FAULTS: readonly GameFault[] = [
+export const GAME_FAULTS: readonly GameFault[] = [
   'crash',
   'power cut',
   'restart',
@@ -34,9 +33,9 @@ export const FORMER_GAME_FAULTS: readonly GameFault[] = [
   'logout',
   'switch',
   'second login',
+  'full disk',
+  'stalled disk',
 ]
-
-export const GAME_FAULTS: readonly GameFault[] = [...FORMER_GAME_FAULTS, 'full disk', 'stalled disk']
 
 /** One run of one server. */
 export interface GameHost<Player, Chunk, Shared> {
@@ -204,6 +203,4 @@ export interface GameTestReport {
   readonly actions: Readonly<Record<string, number>>
   /** How often each fault struck. */
   readonly faults: Readonly<Partial<Record<GameFault, number>>>
-  /** What has not been tested: real timers, uncounted state, idle actions and the like. With `defaults: '0.10'` these fail the test instead. */
-  readonly warnings: readonly string[]
 }

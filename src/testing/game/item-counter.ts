@@ -4,7 +4,6 @@ import { countingAccess } from '../../node/access/counting.js'
 import type { SavedStack } from '../../node/players/lent-saves.js'
 import { type Belongings, type HeldItems, SaveReader } from '../../node/players/save-reader.js'
 import { provideItemNames } from '../../saves/inventory/item-names.js'
-import { hasDefault } from '../../server/defaults.js'
 import type { Items } from '../../server/description.js'
 import type { GameServer } from '../../server/game-server.js'
 import { inventoryOf, stacksOf } from '../../server/live-inventory.js'
@@ -53,8 +52,7 @@ export class ItemCounter {
 
   /** The live containers of a state, with their names if it has several. */
   containersOf(kind: SaveKind, state: unknown): [name: string | undefined, container: LiveContainer][] {
-    const keepsCounts = hasDefault(this.build.defaults, 'keepsCounts')
-    const inventory = inventoryOf(this.build[kind]!, () => state, { keepsCounts })
+    const inventory = inventoryOf(this.build[kind]!, () => state)
     const containers: ReturnType<ItemCounter['containersOf']> =
       inventory instanceof Map ? [...inventory] : [[undefined, inventory as LiveContainer]]
     const { prepare } = countingAccess(this.server.node).itemParts

@@ -59,7 +59,7 @@ export class MoveWatcher {
 
   /** Begins a turn before any of its code has run. */
   begin(deed: Deed): void {
-    if (this.isWatching(deed)) this.look(() => this.turn)
+    this.look(() => this.turn)
     this.open(deed)
   }
 
@@ -69,12 +69,8 @@ export class MoveWatcher {
    */
   resumed(deed: Deed): void {
     if (this.turn === deed) return
-    if (this.isWatching(deed)) this.look((state) => (deed.states.has(state) ? deed : this.turn))
+    this.look((state) => (deed.states.has(state) ? deed : this.turn))
     this.open(deed)
-  }
-
-  private isWatching(next: Deed): boolean {
-    return this.stage.test.watchesTicks || next.action !== undefined || this.turn?.action !== undefined
   }
 
   private open(deed: Deed): void {
@@ -83,7 +79,7 @@ export class MoveWatcher {
     this.turn = deed
     if (turn) return
     afterReactions(() => {
-      if (this.isWatching(this.turn!)) this.look(() => this.turn)
+      this.look(() => this.turn)
       requireNoProfit(stage, this.counter, this.turn!)
       this.turn = undefined
     })
@@ -113,7 +109,6 @@ export class MoveWatcher {
     this.credit(deed, deed.action && [...deed.states][0] === save.state ? '' : save.id, change)
     // Later loot may cover an overdraft, and a save that is refused takes a NaN back, so the final count can miss both.
     const { story, test } = this.stage
-    if (!test.isStrict && !deed.hasOddAmount) return
     for (const item of uncounted)
       story.fail('uncountable', `${save.id} has an amount of ${item} that is no count`)
     const overdrawn = new ItemSums([...items].filter(([, amount]) => amount < 0n))
@@ -138,8 +133,7 @@ export class MoveWatcher {
   private credit(deed: Deed, place: string, change: ItemSums): void {
     if (change.isEmpty) return
     deed.hasMovedItems = true
-    // Without a look at its start, a tick would be credited with all changes since the last action.
-    if (deed.action || this.stage.test.watchesTicks) this.stage.story.moved(deed, place, change)
+    this.stage.story.moved(deed, place, change)
   }
 }
 

@@ -1,10 +1,9 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { hasDefault } from '../../server/defaults.js'
 import { checkDescription, type SaveDescription } from '../../server/description.js'
 import type { ServerOptions } from '../../server/settings.js'
 import type { TestServerOptions } from '../test-mesh.js'
-import { FORMER_GAME_FAULTS, GAME_FAULTS, type GameTest } from './definition.js'
+import { GAME_FAULTS, type GameTest } from './definition.js'
 
 export type AnyGameTest = GameTest<unknown, unknown, unknown, unknown>
 
@@ -15,10 +14,6 @@ export interface GameTestSettings
   extends Required<Omit<AnyGameTest, Optional | 'builds' | 'game'>>,
     Pick<AnyGameTest, Optional> {
   readonly builds: readonly TestServerOptions[]
-  /** Whether what the test has not tested fails it, which the `defaults` of the newest build decide. */
-  readonly isStrict: boolean
-  /** Whether the items are counted around each tick of the game. That costs much, so a test from before 0.10 does it only for its story. */
-  readonly watchesTicks: boolean
 }
 
 /** A seed keeps its plan and its story in memory, and a failing one is played many times. */
@@ -92,8 +87,7 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
   const calls = Object.values(actions ?? {})
   if (calls.length === 0 || calls.some((call) => typeof call !== 'function'))
     refuse('actions must name at least one function, as in { deposit: ({ me }) => … }')
-  const { faults = hasDefault(builds.at(-1)?.defaults, 'outlastsDisk') ? GAME_FAULTS : FORMER_GAME_FAULTS } =
-    test
+  const { faults = GAME_FAULTS } = test
   if (!Array.isArray(faults) || !faults.every((fault) => GAME_FAULTS.includes(fault)))
     refuse(`faults must be a list of some of these: ${GAME_FAULTS.join(', ')}`)
   if (!Array.isArray(players) || players.length === 0 || players.some((name) => typeof name !== 'string'))
@@ -119,12 +113,9 @@ export function settingsOf(test: AnyGameTest): GameTestSettings {
       ? value
       : refuse(`${name} must be a whole number from ${least} on`)
   }
-  const isStrict = hasDefault(builds.at(-1).defaults, 'failsBlindTests')
   return {
     ...test,
     builds: builds.map(forTestMesh),
-    isStrict,
-    watchesTicks: isStrict,
     notItems,
     faults,
     players,

@@ -25,8 +25,6 @@ export interface Problem {
 export interface Line {
   readonly atMs: number
   text: string
-  /** Whether it sums up ticks, or what an action has done after a wait. */
-  readonly isAside: boolean
   /** By place, what has moved. The acting player's place is ''. */
   readonly moves: Map<string, ItemSums>
 }
@@ -52,8 +50,6 @@ export class Story {
   timers: readonly string[] = []
   /** Where the items have ended, if the run has got that far. */
   ending: string | undefined
-  /** What the count has let pass, because it is wrong only with the contents of boxes. */
-  readonly surplusInBoxes = new ItemSums()
   readonly prices = new PriceCoverage()
   /** By heading, the lines of ticks and resumed actions since the last step. They sum up, so that a busy tick does not drown the story. */
   private readonly sinceStep = new Map<string, Line>()
@@ -62,13 +58,13 @@ export class Story {
 
   tell(text: string): Line {
     this.sinceStep.clear()
-    return this.addLine(text, false)
+    return this.addLine(text)
   }
 
   moved({ action, heading }: Deed, place: string, change: ItemSums): void {
     let line = action?.line
     if (line?.atMs !== this.nowMs()) {
-      line = this.sinceStep.get(heading) ?? this.addLine(heading, true)
+      line = this.sinceStep.get(heading) ?? this.addLine(heading)
       this.sinceStep.set(heading, line)
     }
     line.moves.set(place, new ItemSums(line.moves.get(place)).add(change))
@@ -91,26 +87,14 @@ export class Story {
   }
 
   toString(): string {
-    return this.print(this.lines)
-  }
-
-  /** The story without ticks, and without what an action has moved outside its player's save. */
-  outline(): string {
-    const steps = this.lines.filter(({ isAside }) => !isAside)
-    return this.print(
-      steps.map((line) => ({ ...line, moves: new Map([...line.moves].filter(([place]) => place === '')) })),
-    )
-  }
-
-  private print(told: readonly Line[]): string {
-    const lines = told.map(
+    const lines = this.lines.map(
       ({ atMs, moves, text }) => `${(atMs / 1_000).toFixed(3).padStart(9)} s  ${text}${describeMoves(moves)}`,
     )
     return [...this.problems.map(({ text }) => text), '', ...lines].map(printable).join('\n')
   }
 
-  private addLine(text: string, isAside: boolean): Line {
-    const line = { atMs: this.nowMs(), text, isAside, moves: new Map() }
+  private addLine(text: string): Line {
+    const line = { atMs: this.nowMs(), text, moves: new Map() }
     this.lines.push(line)
     return line
   }

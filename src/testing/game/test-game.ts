@@ -1,8 +1,8 @@
 import { AssertionError } from 'node:assert/strict'
 import { AbortedError } from '../../base/model/errors.js'
-import { progressLines, warn } from '../../platform/progress-line.js'
+import { progressLines } from '../../platform/progress-line.js'
 import type { LoggedIn } from '../../server/game-server.js'
-import { BlindSpots, describeIdle } from './blind-spots.js'
+import { BlindSpots } from './blind-spots.js'
 import type { GameTest, GameTestReport } from './definition.js'
 import { type Plan, planOf, withoutSteps } from './plan.js'
 import { play } from './play.js'
@@ -16,7 +16,7 @@ type Run = (plan: Plan, progress: string) => Promise<Story>
  * Tests a game for duplicated and lost items. It plays the game's own actions in virtual time, through crashes, partitions, outages of
  * the database and second logins, and then counts every item. See docs/guide/testing.md.
  * @throws AssertionError with a short story and the `seed` that repeats it, and also if the game is not repeatable or an action never
- * has an effect. With `defaults: '0.10'` it also throws that for real timers and uncounted state, of which it otherwise warns.
+ * has an effect. Real timers and state that is not counted fail the test too.
  * @throws InvalidArgumentError, ConfigError, AbortedError
  */
 export async function testGame<
@@ -42,42 +42,28 @@ export async function testGame<
   const run: Run = (plan, progress) => playOnce(test, plan, progress)
   const blind = new BlindSpots(test)
   const faults = Object.fromEntries(test.faults.map((name) => [name, 0]))
-  let unrepeated: string | undefined
   for (let played = 0; played < seeds; played++) {
     const plan = planOf(test, test.seed + played)
     const progress = `${played + 1} of ${seeds} seeds played`
     const story = await playOnce(test, plan, progress, blind.uncounted)
-    blind.add(story, plan)
+    blind.add(story)
     const ofTimers = blind.describeTimers()
-    if (ofTimers && test.isStrict) throw failure(ofTimers, plan, story)
+    if (ofTimers) throw failure(ofTimers, plan, story)
     const hasFailed = story.problems.length > 0
     if (played === 0 || hasFailed) {
       const again = await run(plan, progress)
-      unrepeated = describeDifference(plan, String(story), String(again))
-      // A story from before 0.10 was only this outline, so a test of that time may repeat nothing else.
-      const fatal = test.isStrict ? unrepeated : describeDifference(plan, story.outline(), again.outline())
-      if (fatal) throw failure(fatal, plan, story)
+      const difference = describeDifference(plan, String(story), String(again))
+      if (difference) throw failure(difference, plan, story)
     }
     if (hasFailed) {
-      const [shortPlan, shrunk] = await shrink(plan, story, run, test.shrinkRuns)
-      const retold = test.watchesTicks
-        ? shrunk
-        : await playOnce({ ...test, watchesTicks: true }, shortPlan, progress)
-      const short = retold.problems.length > 0 ? retold : shrunk
-      const notes = [`Repeat this with { seed: ${plan.seed} }.`, ofTimers ?? []].flat()
-      throw failure(`${short}\n\n${notes.join('\n')}`, plan, short)
+      const short = await shrink(plan, story, run, test.shrinkRuns)
+      throw failure(`${short}\n\nRepeat this with { seed: ${plan.seed} }.`, plan, short)
     }
     for (const fault of story.faults) faults[fault]! += 1
   }
-  const { idle, inert } = await blind.idleActions(playOnce)
-  const warnings = blind.describeAll().concat(unrepeated ?? [])
-  if (inert.length > 0 && !test.isStrict)
-    throw assertionError([describeIdle(inert, 'changed a save'), ...warnings].join('\n'))
-  if (idle.length > 0) warnings.push(describeIdle(idle, 'moved or made a counted item'))
-  if (warnings.length > 0 && test.isStrict) throw assertionError(warnings.join('\n'))
-  for (const text of warnings)
-    warn('SILO_MESH_UNTESTED', `testGame: ${text} With defaults: '0.10', this fails the test.`)
-  return { seeds, actions: blind.effects, faults, warnings }
+  const untested = await blind.describeAll(playOnce)
+  if (untested.length > 0) throw assertionError(untested.join('\n'))
+  return { seeds, actions: blind.effects, faults }
 }
 
 function describeDifference(plan: Plan, first: string, second: string): string | undefined {
@@ -90,7 +76,7 @@ function describeDifference(plan: Plan, first: string, second: string): string |
 }
 
 /** Removes ever smaller runs of steps, for as long as the first problem remains. */
-async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Promise<[Plan, Story]> {
+async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Promise<Story> {
   const { kind } = told.problems[0]!
   let [plan, story, runs] = [failing, told, 0]
   for (let size = Math.ceil(plan.steps.length / 2); size >= 1; ) {
@@ -103,7 +89,7 @@ async function shrink(failing: Plan, told: Story, run: Run, maxRuns: number): Pr
     // Removing one step can make another one needless, so the last size is repeated while it helps.
     if (size > 1 || plan.steps.length === length) size = Math.floor(size / 2)
   }
-  return [plan, story]
+  return story
 }
 
 /** With any other operator, Jest wraps the message in a comparison of undefined with undefined. */

@@ -116,7 +116,7 @@ t.test('leaving out the excess of a damaged save needs consent, since nothing of
   await mesh.passUntil(session.close())
   await mesh.pass(2_000)
   await overwrite({ mark: 'save1:cut' })
-  const saves = { ...gameOn(c, store).saves, withholdsExcess: true }
+  const saves = gameOn(c, store).saves
   await t.rejects(restore({ saves }), { message: /got 50 .*damaged save.*changed\. Consent/ })
   t.match(await restore({ saves, acceptDoubling: true }), { changes: [{ item: SWORD }, { amount: 120n }] })
 })

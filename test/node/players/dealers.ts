@@ -1,6 +1,5 @@
 import type { Test } from 'tap'
 import type { LedgerEntry, RestoreOptions } from '../../../src/index.js'
-import type { DefaultsVersion } from '../../../src/server/defaults.js'
 import type { LoggedIn } from '../../../src/server.js'
 import { TestMesh } from '../../../src/testing.js'
 
@@ -22,7 +21,7 @@ export function told(entries: readonly LedgerEntry[]): string[] {
 }
 
 /** Ann, who has an earlier save with 1,000 coins, meets Bob at an empty chest. */
-export async function dealers(t: Test, defaults: DefaultsVersion = '0.9') {
+export async function dealers(t: Test) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 120_000 })
@@ -30,7 +29,7 @@ export async function dealers(t: Test, defaults: DefaultsVersion = '0.9') {
     create: (id: string): Bag => ({ [COIN]: id === 'ann' ? 1_000 : 0 }),
     inventory: (bag: Bag) => bag,
   }
-  const start = () => mesh.startServer('zone', { defaults, player: described, chunk: described })
+  const start = () => mesh.startServer('zone', { player: described, chunk: described })
   const server = await start()
   const { node, saves } = server
   await until((await until(server.logIn('ann'))).session.close())

@@ -1,6 +1,5 @@
 import t, { type Test } from 'tap'
 import { unreconciledDeals } from '../../../src/node/players/core/deal-coverage.js'
-import type { DefaultsVersion } from '../../../src/server/defaults.js'
 import { COIN, dealers, move } from './dealers.js'
 
 const DEALS = [
@@ -14,8 +13,8 @@ const REVERSED = [
 ]
 
 /** Ann hides 900 coins, gets two gems, and really loses 50 coins. */
-async function afterDeals(t: Test, defaults: DefaultsVersion) {
-  const town = await dealers(t, defaults)
+async function afterDeals(t: Test) {
+  const town = await dealers(t)
   const { ann, bob, chest, give } = town
   bob.state['game:gem'] = 2
   give(ann, chest, 600)
@@ -25,8 +24,8 @@ async function afterDeals(t: Test, defaults: DefaultsVersion) {
   return town
 }
 
-t.test('with the defaults of 0.9, a restore leaves what deals gave and brought', async (t) => {
-  const { restore } = await afterDeals(t, '0.9')
+t.test('a restore leaves what deals gave and brought', async (t) => {
+  const { restore } = await afterDeals(t)
   t.match(await restore(), {
     changes: [{ item: COIN, amount: 50n }],
     deals: DEALS,
@@ -37,13 +36,8 @@ t.test('with the defaults of 0.9, a restore leaves what deals gave and brought',
 })
 
 t.test('the operator may consent to reversing them', async (t) => {
-  const { restore } = await afterDeals(t, '0.9')
+  const { restore } = await afterDeals(t)
   t.match(await restore({ reverseDeals: true }), { changes: REVERSED, deals: DEALS, keepsDeals: false })
-})
-
-t.test('with earlier defaults, a restore only names them', async (t) => {
-  const { restore } = await afterDeals(t, '0.8')
-  t.match(await restore(), { changes: REVERSED, deals: DEALS, needsConsent: false })
 })
 
 t.test('the ingredients of what was crafted and given away return only with consent', async (t) => {
@@ -74,18 +68,15 @@ t.test('a large item that a deal brought returns although only its line has the 
   t.match(await restore(), { changes: [{ amount: 1n, text: /(a page ){1000}/ }], skipped: [] })
 })
 
-for (const defaults of ['0.8', '0.9'] as const)
-  t.test(`a plan says that a deal could not be counted, with the defaults of ${defaults}`, async (t) => {
-    const { ann, bob, restore, server } = await dealers(t, defaults)
-    server.together([ann.session, bob.session], () => {
-      bob.state[COIN] = 1_000
-      ann.state[COIN] = Number.NaN
-    })
-    ann.state[COIN] = 0
-    const lack = /the deals of a session on server zone have no lines/
-    if (defaults === '0.9') await t.rejects(restore(), lack)
-    else t.match(await restore(), { dealsUncovered: [lack], uncovered: [] })
+t.test('a plan says that a deal could not be counted', async (t) => {
+  const { ann, bob, restore, server } = await dealers(t)
+  server.together([ann.session, bob.session], () => {
+    bob.state[COIN] = 1_000
+    ann.state[COIN] = Number.NaN
   })
+  ann.state[COIN] = 0
+  await t.rejects(restore(), /the deals of a session on server zone have no lines/)
+})
 
 t.test('the deals of a departed server are in doubt only if it has left the save open', async (t) => {
   const earlier = { siloMeshSave: 1, openedBy: '1 list hub:aaaaaa:aaaaaa:1:1:2' }
@@ -130,10 +121,4 @@ t.test('coins that have become a fraction, or come out of one, change only with 
   again.state['game:ingot'] = 10.5
   await until(again.session.close())
   t.match(await restore({ to }), { uncovered: [] }, 'an unchanged fraction raises no doubt')
-})
-
-t.test('under earlier defaults, the plan only names an unreadable item', async (t) => {
-  const { ann, restore } = await dealers(t, '0.8')
-  Object.assign(ann.state, { [COIN]: 0, 'game:box{': 1 })
-  t.match(await restore(), { unsearched: [/cannot be read/], uncovered: [] })
 })

@@ -1,13 +1,12 @@
 import t, { type Test } from 'tap'
 import { PutAway } from '../../../src/node/players/core/put-away.js'
-import type { DefaultsVersion } from '../../../src/server/defaults.js'
 import { COIN, dealers } from './dealers.js'
 
 const [STONE, BRICK] = ['game:stone', 'game:brick']
 
 /** Ann takes 640 stone from a storage, builds with it, and loses 100 of her 1,000 coins. */
-async function builder(t: Test, defaults: DefaultsVersion = '0.10') {
-  const scene = await dealers(t, defaults)
+async function builder(t: Test) {
+  const scene = await dealers(t)
   const { ann, node, until } = scene
   node.storage('yard').deposit(STONE, 640)
   await until(ann.session.storage('yard').take(STONE, 640))
@@ -30,13 +29,8 @@ t.test('a restore returns a loss, and leaves out what the player has fetched and
   })
 })
 
-t.test('under earlier defaults the excess returns, and the plan names it', async (t) => {
-  const { restore } = await builder(t, '0.9')
-  t.match(await restore(), { changes: [COINS, STONES], excess: [STONES], withheld: [], uncovered: [] })
-})
-
 t.test('a kind returns up to its earlier amount, however often it was picked up', async (t) => {
-  const { ann, chest, give, restore } = await dealers(t, '0.10')
+  const { ann, chest, give, restore } = await dealers(t)
   for (let round = 0; round < 20; round++) {
     ann.state[COIN]! -= 1
     chest.state[COIN] = 1
@@ -68,7 +62,7 @@ t.test('banked items that nothing accounts for still need consent, and the refus
 
 for (const way of ['storage', 'chest'])
   t.test(`what has gone into a ${way} does not return, however often the restore is repeated`, async (t) => {
-    const { ann, chest, give, mesh, node, restore, server, until } = await dealers(t, '0.10')
+    const { ann, chest, give, mesh, node, restore, server, until } = await dealers(t)
     const putAway = (user: typeof ann, amount: number) =>
       way === 'chest' ? give(user, chest, amount) : user.session.storage('vault').insert(COIN, amount)
     node.storage('vault').deposit(COIN, 5_000)
@@ -90,7 +84,7 @@ for (const way of ['storage', 'chest'])
   })
 
 t.test('items that were banked, fetched again and then lost return without consent', async (t) => {
-  const { ann, restore, until } = await dealers(t, '0.10')
+  const { ann, restore, until } = await dealers(t)
   ann.session.storage('vault').insert(COIN, 1_000)
   await until(ann.session.storage('vault').take(COIN, 100))
   ann.state[COIN] = 0

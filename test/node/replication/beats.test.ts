@@ -101,20 +101,6 @@ t.test('a game server has beats and preloads unless it says otherwise', async (t
   t.has(coreOf((await mesh.startServer('b', { player, ...off })).node).config, off)
 })
 
-t.test('a game server preloads only half under the defaults of 0.8, unless it says otherwise', async (t) => {
-  await using mesh = new TestMesh()
-  const player = { create: () => ({}), inventory: (bag: Record<string, number>) => bag }
-  const servers = [
-    await mesh.startServer('a', { player }),
-    await mesh.startServer('b', { player, defaults: '0.8' }),
-    await mesh.startServer('c', { player, defaults: '0.8', preloadHalf: false }),
-  ]
-  t.strictSame(
-    servers.map(({ node }) => coreOf(node).config.preloadHalf),
-    [false, true, false],
-  )
-})
-
 t.test('a caller who awaits a write waits for no beat', async (t) => {
   const { a, b, mesh, msOf, play } = await network(t)
   const vault = a.node.storage('vault')

@@ -30,7 +30,6 @@ interface Farm {
 /** A server with chunks, whose `farm` feeds the pool and whose `furnace` draws from it. */
 async function chunkServer(mesh: TestMesh, name: string) {
   const server = await mesh.startServer(name, {
-    defaults: '0.10',
     player: { create: () => ({}), inventory: (bag: ItemCounts) => bag },
     chunk: {
       create: (): Farm => ({ farm: { [ORE]: 0 }, furnace: { [ORE]: 0 } }),

@@ -3,7 +3,6 @@ import { createServer } from 'node:http'
 import { startServer } from 'silo-mesh/server'
 
 const server = await startServer({
-  defaults: '0.10',
   player: {
     create: () => ({ bag: { 'minecraft:diamond': 64 } }),
     inventory: (hero) => hero.bag,

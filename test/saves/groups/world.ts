@@ -2,7 +2,7 @@ import type { Test } from 'tap'
 import { memorySaves, type SaveEnvelope, type SaveFailure } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { type JointStore, jointSaveOf, withJointSave } from '../../../src/saves/groups/joint-store.js'
-import type { DefaultsVersion, GameServer } from '../../../src/server.js'
+import type { GameServer } from '../../../src/server.js'
 import { TestMesh } from '../../../src/testing.js'
 import { warningsOf } from '../carrier.js'
 
@@ -27,7 +27,7 @@ class Line {
 }
 
 /** The keeper `hub` and the server `zone`, whose players and chunks begin with 100 gems. */
-export async function world(t: Test, defaults?: DefaultsVersion) {
+export async function world(t: Test) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const { logger } = warningsOf()
@@ -82,7 +82,6 @@ export async function world(t: Test, defaults?: DefaultsVersion) {
       },
     })
     const server: Server = await mesh.startServer(name, {
-      defaults,
       logger,
       player: describe(tables.player),
       chunk: describe(tables.chunk),

@@ -38,7 +38,6 @@ export async function network(
   const servers: Record<string, Server> = {}
   const start = async (name: string, options: typeof given = {}) => {
     servers[name] = await mesh.startServer<State, State>(name, {
-      defaults: '0.10',
       logger,
       chunk: description,
       ...given,

@@ -1,8 +1,6 @@
 /** All times here are virtual. */
 import t from 'tap'
-import { judgeMesh } from '../../../src/node/health/mesh-health.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { Monitor } from '../../../src/node/status/monitor.js'
 import { FAULTS, GEM, network, SICK_MS } from './network.js'
 
 const KEEPERS = [['lobby', 'mine', 'farm'], { kind: 'keeper' }] as const
@@ -28,7 +26,7 @@ for (const [fault, strike] of Object.entries(FAULTS))
   })
 
 t.test('a take asks a holder that has just timed out last, for any item', async (t) => {
-  const { mesh, servers } = await network(t, [...KEEPERS[0]], { kind: 'keeper', defaults: '0.9' })
+  const { mesh, servers } = await network(t, [...KEEPERS[0]], { kind: 'keeper' })
   for (const item of [GEM, 'game:ore'])
     for (const [name, amount] of [
       ['lobby', 600],
@@ -135,35 +133,12 @@ t.test('a stop ends although a write hangs, whatever the server has to tell its 
     ['mine', false],
     ['mine', true],
   ] as const) {
-    const { mesh, servers } = await network(t, undefined, { defaults: '0.9' })
+    const { mesh, servers } = await network(t)
     mesh.stallDisk(name)
     await t.rejects(mesh.passUntil(servers[name]!.node.stop({ depart }), { timeoutMs: 30_000 }), {
       code: 'DISK_FAILED',
     })
   }
-})
-
-t.test('doctor names each server that lacks a protection of the latest defaults', async (t) => {
-  const { mesh, servers, start } = await network(t, ['lobby'])
-  await start('forgotten', { defaults: '0.8' })
-  await start('odd', { withholdUnsaved: false, outlastDisk: false })
-  await mesh.start('keeper', { ledger: {}, rationScarceItems: true, outlastDisk: true })
-  await mesh.pass(5_000)
-  const core = coreOf(servers.lobby!.node)
-  const { advice } = await mesh.passUntil(judgeMesh(core, new Monitor(core)))
-  t.strictSame(
-    advice.flatMap(
-      ({ message }) => /servers, (.+?) runs? without (.+?),/.exec(message)?.slice(1).join(': ') ?? [],
-    ),
-    [
-      'forgotten: rationing',
-      'odd: the care for a sick disk',
-      'keeper: the guard against clones',
-      'odd: the withholding of unsaved insertions',
-      'forgotten: the defaults of 0.9',
-      'forgotten: the defaults of 0.10',
-    ],
-  )
 })
 
 t.test('a server counts its logins, sessions and short takes', async (t) => {

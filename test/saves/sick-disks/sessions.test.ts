@@ -174,26 +174,6 @@ t.test('single stalls of almost nine seconds end no session either', async (t) =
   )
 })
 
-t.test('without the defaults, a session waits for its disk', async (t) => {
-  const { healthOf, logIn, mesh } = await network(t, undefined, { defaults: '0.9' })
-  const ann = await logIn('mine', 'ann')
-  mesh.stallDisk('mine')
-  ann.session.storage('vault').insert(GEM, 10)
-  await t.rejects(mesh.passUntil(logIn('mine', 'bob'), { timeoutMs: 10_500 }), {
-    code: 'OVERLOADED',
-    message: /disk of this server has not answered/,
-  })
-  await mesh.pass(60_000)
-  t.notOk(ann.session.signal.aborted)
-  t.throws(() => ann.session.storage('vault').insert(GEM, 1), {
-    code: 'SAVE_OVERDUE',
-    message: /the disk of/,
-  })
-  const { findings, verdict } = healthOf('mine')
-  t.equal(verdict, 'failure')
-  t.notMatch(JSON.stringify(findings), /store/)
-})
-
 for (const [fault, strike] of Object.entries(FAULTS))
   t.test(`a disposable server with a ${fault} disk sends its players away in time`, async (t) => {
     const { count, logIn, mesh, start } = await network(t, ['lobby'])

@@ -58,7 +58,6 @@ export function network(t: Test) {
     }
   }
   const game = {
-    defaults: '0.9',
     player: describe(),
     chunk: describe(),
     logger: warningsOf().logger,

@@ -49,7 +49,7 @@ t.test('unsaved insertions survive a crash and a take-over, and are undone witho
   await mesh.pass(500)
   mesh.crash('zone')
   const moved = await logIn(town, 'mule')
-  await start('zone', { reconcileAtStart: false })
+  await start('zone')
   t.equal((await take(far, 20)).amount, 0n)
   await mesh.pass(3_000)
   t.equal(banked(), 0n)
@@ -81,44 +81,39 @@ t.test('a logout whose answer a crash has lost locks nothing while the player pl
   t.same([moved.session.signal.aborted, moved.session.debts], [false, []])
 })
 
-for (const defaults of ['0.8', '0.9'] as const)
-  for (const move of ['an insertion', 'a take'])
-    t.test(`under ${defaults}, ${move} before such a logout hinders no backup`, async (t) => {
-      const { database, logIn, mesh, mule, start, take, town, until, zone } = await guild(
-        t,
-        { defaults },
-        { defaults },
-      )
-      zone.node.storage('guild').deposit(COIN, 10)
-      database.unanswered.add('mule')
-      if (move === 'a take') await take(mule, 10)
-      else bankNew(mule, 10)
-      mule.session.close().catch(() => undefined)
-      await mesh.pass(1_000)
-      mesh.crash('zone')
-      database.unanswered.clear()
-      const moved = await logIn(town, 'mule')
-      t.same(moved.session.awaitedServers, [])
-      const restarted = await start('zone', { defaults })
-      t.same(await until(gapsOfBackup(town)), [])
-      if (move === 'a take')
-        t.match(restarted.node.saves.stop.whyNotLeave(), /may lack/, 'a departure is for good')
-      t.notOk(moved.session.signal.aborted)
+for (const move of ['an insertion', 'a take'])
+  t.test(`${move} before such a logout hinders no backup`, async (t) => {
+    const { database, logIn, mesh, mule, start, take, town, until, zone } = await guild(t)
+    zone.node.storage('guild').deposit(COIN, 10)
+    database.unanswered.add('mule')
+    if (move === 'a take') await take(mule, 10)
+    else bankNew(mule, 10)
+    mule.session.close().catch(() => undefined)
+    await mesh.pass(1_000)
+    mesh.crash('zone')
+    database.unanswered.clear()
+    const moved = await logIn(town, 'mule')
+    t.same(moved.session.awaitedServers, [])
+    const restarted = await start('zone')
+    t.same(await until(gapsOfBackup(town)), [])
+    if (move === 'a take')
+      t.match(restarted.node.saves.stop.whyNotLeave(), /may lack/, 'a departure is for good')
+    t.notOk(moved.session.signal.aborted)
 
-      const comeBack = async () => {
-        await moved.session.close()
-        database.unanswered.add('mule')
-        restarted.logIn('mule').catch(() => undefined)
-        await mesh.sleep('town', 500)
-      }
-      t.same(await until(gapsOfBackup(town, comeBack)), [], 'even if the player returns before the hold')
-      t.match(
-        await until(gapsOfBackup(town)),
-        [{ server: 'zone' }],
-        'a later backup waits for that login in vain',
-      )
-      database.unanswered.clear()
-    })
+    const comeBack = async () => {
+      await moved.session.close()
+      database.unanswered.add('mule')
+      restarted.logIn('mule').catch(() => undefined)
+      await mesh.sleep('town', 500)
+    }
+    t.same(await until(gapsOfBackup(town, comeBack)), [], 'even if the player returns before the hold')
+    t.match(
+      await until(gapsOfBackup(town)),
+      [{ server: 'zone' }],
+      'a later backup waits for that login in vain',
+    )
+    database.unanswered.clear()
+  })
 
 t.test('a backup waits for a login that is replacing the marks of such a logout', async (t) => {
   const { database, logIn, mesh, mule, start, town, until } = await guild(t)
@@ -181,13 +176,13 @@ t.test('a hold does not trust the pass of an abandoned backup', async (t) => {
 })
 
 t.test('a backup succeeds although the hold of another fell into its pass', async (t) => {
-  const { database, mesh, mule, start, take, town, until, zone } = await guild(t, { defaults: '0.8' })
+  const { database, mesh, mule, start, take, town, until, zone } = await guild(t)
   zone.node.storage('guild').deposit(COIN, 10)
   database.writeErrors.set('mule', new Error('down'))
   await take(mule, 10)
   await mesh.pass(200)
   mesh.crash('zone')
-  await start('zone', { defaults: '0.8', reconcileAtStart: false })
+  await start('zone')
   database.writeErrors.clear()
   database.beforeWrite = () => mesh.sleep('zone', 3_000)
   const backup = gapsOfBackup(town)
@@ -254,7 +249,7 @@ t.test('a server without peers never waits', async (t) => {
   cheat(await logIn(await start('only'), 'mule'), 10)
   await mesh.pass(500)
   mesh.crash('only')
-  const only = await launch('only', { reconcileAtStart: false })
+  const only = await launch('only')
   t.ok(logOf(only).insertions?.has('player:mule'))
   t.same((await mesh.passUntil(only.logIn('mule'), { timeoutMs: 1_000 })).session.debts, [])
   t.equal(only.node.storage('guild').quantity(COIN), 0n)

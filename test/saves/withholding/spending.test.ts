@@ -1,12 +1,11 @@
 import t from 'tap'
 import { writeShortfall } from '../../../src/game-api/shortfall-json.js'
-import { memorySaves, plainInventory } from '../../../src/index.js'
-import { bankNew, COIN, cheat, guild, guildOf, network } from './guild.js'
+import { bankNew, COIN, cheat, guild, guildOf } from './guild.js'
 
 t.test(
   'an unsaved insertion is visible, and no call of anybody else gets it or waits for its failing save',
   async (t) => {
-    const { far, mesh, mule, near, take, town, zone } = await guild(t, {}, { defaults: '0.8' })
+    const { far, mesh, mule, near, take, town, zone } = await guild(t)
     cheat(mule, 1_000)
     await mesh.pass(300)
     t.match((await guildOf(mule).list()).entries, [{ quantity: 1_000n, available: 1_000n }])
@@ -175,18 +174,3 @@ t.test(
     t.equal(banked(), 0n)
   },
 )
-
-for (const options of [{ defaults: '0.8' }, { withholdUnsaved: false }] as const)
-  t.test(`nothing is withheld with ${JSON.stringify(options)}`, async (t) => {
-    const { far, mesh, mule, take } = await guild(t, options)
-    cheat(mule, 7)
-    await mesh.pass(15_000)
-    t.equal((await take(far, 7)).amount, 7n)
-    t.notOk(mule.session.signal.aborted)
-  })
-
-t.test('the option needs lent saves', async (t) => {
-  const node = await network(t).mesh.start('alone', { withholdUnsaved: true })
-  const options = { ...memorySaves().of('ann'), ...plainInventory({}) }
-  await t.rejects(node.saves.open({ player: 'ann' }, options), /withholdUnsaved needs lent saves/)
-})

@@ -222,7 +222,7 @@ t.test('a merge of two realms names each player whose second save stays behind',
   )
 })
 
-t.test('saves of another mesh come with a warning, or under defaults after a confirmation', async (t) => {
+t.test('saves of another mesh are carried over only after a confirmation', async (t) => {
   const { root, start } = site(t)
   const alone = await start('alone', { saves: join(root, 'former') })
   for (const id of ['ann', 'bob']) await visit(alone, id)
@@ -230,12 +230,7 @@ t.test('saves of another mesh come with a warning, or under defaults after a con
   const former = folderSaves(join(root, 'former/players'))
   const player = { ...DESCRIPTION, from: (id: string) => former.of(id) }
 
-  const warnings: unknown[] = []
-  const logger = { ...silentLogger, warn: (_: unknown, message: unknown) => void warnings.push(message) }
-  await visit(await start('lenient', { player, logger, saves: join(root, 'one') }), 'bob')
-  t.match(warnings.join(), /without their vaults/)
-
-  const strict = await start('strict', { player, defaults: '0.8', saves: join(root, 'other') })
+  const strict = await start('strict', { player, saves: join(root, 'other') })
   await t.rejects(visit(strict), { ...FOREIGN, message: /--as-former/ })
   await followAdvice(strict, join(root, 'strict'))
   await visit(strict)

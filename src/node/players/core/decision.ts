@@ -14,8 +14,6 @@ export interface Circumstances<Found extends Finding> extends Objections<Found> 
   readonly gaps: readonly string[]
   /** Whether the present save is damaged. Nothing of it can stay then, so a change that is left out is a loss. */
   readonly replacesDamaged: boolean
-  /** Whether the excess needs consent. */
-  readonly withholdsExcess?: boolean | undefined
 }
 
 export interface Consent {
@@ -43,12 +41,11 @@ export function decide<Found extends Finding>(
   circumstances: Circumstances<Found>,
   { acceptDoubling = false, acceptItems = [] }: Consent,
 ): Decision<Found> {
-  const { doubts, gaps, held, replacesDamaged, withholdsExcess } = circumstances
+  const { doubts, gaps, held, replacesDamaged } = circumstances
   const accepted = new Set(acceptItems)
   const open = openObjections(circumstances, acceptDoubling)
   const excess = excessOf(proposal)
-  const guarded = withholdsExcess ? excess : []
-  const unaccepted = guarded.filter(({ item }) => !accepted.has(item))
+  const unaccepted = excess.filter(({ item }) => !accepted.has(item))
   // A change that has another objection is left out whole, together with its opposites.
   const cut = acceptDoubling ? [] : unaccepted.filter(({ item }) => !open.has(item))
   const division = divideChanges(withoutExcess(proposal, cut), open, accepted)
@@ -74,7 +71,7 @@ export function decide<Found extends Finding>(
   const acceptedDoubts = proposal.changes
     .filter(({ item }) => accepted.has(item) || !open.has(item))
     .flatMap(({ item }) => doubts.get(item)?.reason ?? [])
-  const returnsExcess = guarded.some(
+  const returnsExcess = excess.some(
     ({ item }) => !cut.some((each) => each.item === item) && made.some((each) => each.item === item),
   )
   const uncovered = [...new Set([...risks, ...acceptedDoubts, ...(returnsExcess ? [EXCESS_RETURNS] : [])])]

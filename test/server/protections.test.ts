@@ -1,15 +1,10 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { memorySaves } from '../../src/index.js'
-import { BETTER_DEFAULTS, type BetterDefault, hasDefault } from '../../src/server/defaults.js'
-import type { DefaultsVersion, ItemCounts, SaveDescription } from '../../src/server.js'
+import type { ItemCounts, SaveDescription } from '../../src/server.js'
 import { TestMesh, type TestServerOptions } from '../../src/testing.js'
-import { ROOT } from '../project.js'
 
 type State = { bag: ItemCounts; pouch?: ItemCounts; pet?: object }
 const GOLD: SaveDescription<State> = { create: () => ({ bag: { gold: 100 } }), inventory: ({ bag }) => bag }
-const WITHOUT = { defaults: undefined }
 
 function network(t: Test) {
   const mesh = new TestMesh()
@@ -20,7 +15,6 @@ function network(t: Test) {
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 120_000 })
   async function start(name: string, options: Partial<TestServerOptions<State, State>> = {}) {
     const server = await mesh.startServer(name, {
-      defaults: '0.10',
       player: GOLD,
       chunk: GOLD,
       logger,
@@ -47,65 +41,33 @@ function fallibleStore() {
   return store
 }
 
-t.test('the manual has a row for each better default, and a server without them says so once', async (t) => {
-  const rows = readFileSync(join(ROOT, 'docs/guide/defaults.md'), 'utf8').match(/(?<=^\| )\d\S+/gm)
-  t.same(
-    rows,
-    Object.values(BETTER_DEFAULTS).map(({ since }) => since),
-  )
-  const { logged, start } = network(t)
-  await start('hub')
-  await start('zone', WITHOUT)
-  t.match(logged(/without defaults/), [/'0\.10', so an emptied count/])
-  await t.rejects(start('odd', { defaults: 0.8 as never }), { code: 'CONFIG_INVALID' })
+t.test("a record keeps emptied counts and the game's spelling", async (t) => {
+  const { start, until } = network(t)
+  const hub = await start('hub')
+  const { session, state } = await until(hub.logIn('ann'))
+  const bank = session.storage('bank')
+  state.bag['sword{wear:1}'] = 1
+  for (const item of Object.keys(state.bag)) bank.insert(item, Infinity)
+  t.strictSame(state.bag, { gold: 0 })
+  for (const item of ['iron', 'mod:tin']) hub.node.storage('bank').deposit(item, 9)
+  for (const { item } of [...bank.items()]) await until(bank.take(item, 1))
+  t.strictSame(state.bag, { gold: 1, 'sword{wear:1}': 1, iron: 1, 'mod:tin': 1 })
+  for (const [bag, called, arrives] of [
+    [{}, 'minecraft:iron', 'minecraft:iron'],
+    [{ 'minecraft:gold': 0 }, 'iron', 'minecraft:iron'],
+    [{ 'mod:tin': 0 }, 'iron', 'iron'],
+  ] as const) {
+    state.bag = { ...bag }
+    await until(bank.take(called, 1))
+    t.strictSame(state.bag, { ...bag, [arrives]: 1 })
+  }
 })
 
-t.test('a version includes the defaults of all earlier ones, and none of a later one', async (t) => {
-  const names = Object.keys(BETTER_DEFAULTS) as BetterDefault[]
-  const sinceOf = (adopted: DefaultsVersion) =>
-    new Set(names.filter((name) => hasDefault(adopted, name)).map((name) => BETTER_DEFAULTS[name].since))
-  t.same([...sinceOf('0.8')], ['0.8'])
-  t.same([...sinceOf('0.9')], ['0.8', '0.9'])
-  t.same(
-    names.filter((name) => !hasDefault('0.10', name)),
-    [],
-  )
-})
-
-t.test(
-  "a record keeps emptied counts and the game's spelling, and a server without defaults does neither",
-  async (t) => {
-    const { start, until } = network(t)
-    const [hub, zone] = [await start('hub'), await start('zone', WITHOUT)]
-    const { session, state } = await until(hub.logIn('ann'))
-    const bank = session.storage('bank')
-    state.bag['sword{wear:1}'] = 1
-    for (const item of Object.keys(state.bag)) bank.insert(item, Infinity)
-    t.strictSame(state.bag, { gold: 0 })
-    for (const item of ['iron', 'mod:tin']) hub.node.storage('bank').deposit(item, 9)
-    for (const { item } of [...bank.items()]) await until(bank.take(item, 1))
-    t.strictSame(state.bag, { gold: 1, 'sword{wear:1}': 1, iron: 1, 'mod:tin': 1 })
-    for (const [bag, called, arrives] of [
-      [{}, 'minecraft:iron', 'minecraft:iron'],
-      [{ 'minecraft:gold': 0 }, 'iron', 'minecraft:iron'],
-      [{ 'mod:tin': 0 }, 'iron', 'iron'],
-    ] as const) {
-      state.bag = { ...bag }
-      await until(bank.take(called, 1))
-      t.strictSame(state.bag, { ...bag, [arrives]: 1 })
-    }
-    const there = await until(zone.logIn('ann'))
-    there.session.storage('bank').insert('iron', 1)
-    await until(there.session.storage('bank').take('iron', 1))
-    t.strictSame(there.state.bag, { 'mod:tin': 0, 'minecraft:iron': 1 })
-  },
-)
-
-t.test('only a state that stays refused ends its session, unless the game decides for itself', async (t) => {
+t.test('only a state that stays refused ends its session, whether or not the game listens', async (t) => {
   const { mesh, start, until } = network(t)
   const store = fallibleStore()
   const player = { ...GOLD, store }
-  const [hub, zone] = [await start('hub', { player }), await start('zone', { player, ...WITHOUT })]
+  const hub = await start('hub', { player })
   const ended: Error[] = []
   const onEnded = (reason: Error) => ended.push(reason)
   const [mended, ...others] = await until(
@@ -113,7 +75,6 @@ t.test('only a state that stays refused ends its session, unless the game decide
       hub.logIn('mended', { onEnded }),
       hub.logIn('spoilt', { onEnded }),
       hub.logIn('watched', { onEnded, onSaveFailed() {} }),
-      zone.logIn('as-before', { onEnded }),
     ]),
   )
   for (const { session, state } of [mended, ...others]) {
@@ -127,6 +88,7 @@ t.test('only a state that stays refused ends its session, unless the game decide
   await mesh.pass(40_000)
   t.match(ended, [
     { code: 'SAVE_STATE_REFUSED', message: /player:spoilt.*in "state\.bag", "gold" is NaN.*revive\(\)/ },
+    { code: 'SAVE_STATE_REFUSED', message: /player:watched/ },
   ])
   store.isDown = false
   t.same((await until(hub.logIn('spoilt'))).state.bag, { gold: 100 })
@@ -135,7 +97,7 @@ t.test('only a state that stays refused ends its session, unless the game decide
 t.test('a chunk that another game plays is refused, and one that is only lent or away is not', async (t) => {
   const { mesh, start, until } = network(t)
   const chunk = { ...GOLD, session: { takeOverAfterMs: 2_000 } }
-  const [hub, zone] = [await start('hub', { chunk }), await start('zone', { chunk, ...WITHOUT })]
+  const [hub, zone] = [await start('hub', { chunk }), await start('zone', { chunk })]
   const played = await until(zone.loadChunk('a'))
   await t.rejects(until(hub.loadChunk('a')), { code: 'SAVE_IN_USE', serverId: 'zone' })
   t.notOk(played.session.signal.aborted)
@@ -151,17 +113,13 @@ t.test('a chunk that another game plays is refused, and one that is only lent or
 
 t.test('the chunks of a retired server load, also after its name is used again', async (t) => {
   const { logged, mesh, start, until } = network(t)
-  const [hub, zone, old] = [await start('hub'), await start('zone'), await start('old', WITHOUT)]
+  const [hub, zone] = [await start('hub'), await start('zone')]
   for (const id of ['a', 'b']) await until(zone.loadChunk(id))
   mesh.crash('zone')
   await t.rejects(until(hub.loadChunk('a')), { code: 'SAVE_OWNER_UNAVAILABLE' })
   await mesh.pass(10_000)
   await until(hub.node.members.retire(['zone']))
   await mesh.pass(5_000)
-  await t.rejects(until(old.loadChunk('a')), {
-    code: 'SAVE_OWNER_RETIRED',
-    message: /`silo-mesh saves accept --server zone -d \S+`/,
-  })
   await until(hub.loadChunk('a'))
   await until((await start('zone', { dataDir: 'new-disk' })).loadChunk('b'))
   t.match(logged(/counts twice/), [/world:a/, /world:b/])
@@ -279,23 +237,16 @@ t.test('an inventory that revive shares among players causes one warning', async
   t.same(warnings, [0, 0, 1, 1])
 })
 
-for (const [options, left] of [
-  [{}, [5n, 1n]],
-  [WITHOUT, [0n, 0n]],
-] as const)
-  t.test(
-    `after one coin and a crash, ${left[0]} of 9 swords and ${left[1]} of 1 crown can be taken`,
-    async (t) => {
-      const { mesh, start, until } = network(t)
-      const bank = (await start('hub')).node.storage('bank')
-      const zone = await start('zone', options)
-      for (const [item, amount] of Object.entries({ gold: 9, sword: 9, crown: 1 })) bank.deposit(item, amount)
-      await mesh.pass(5_000)
-      const { session } = await until(zone.logIn('ann'))
-      await until(session.storage('bank').take('gold', 1))
-      await mesh.pass(10_000)
-      t.equal(zone.node.storage('bank').takeable('gold'), 8n)
-      mesh.crash('zone')
-      t.same([bank.takeable('sword'), bank.takeable('crown')], left)
-    },
-  )
+t.test('after one coin and a crash, 5 of 9 swords and the only crown can be taken', async (t) => {
+  const { mesh, start, until } = network(t)
+  const bank = (await start('hub')).node.storage('bank')
+  const zone = await start('zone')
+  for (const [item, amount] of Object.entries({ gold: 9, sword: 9, crown: 1 })) bank.deposit(item, amount)
+  await mesh.pass(5_000)
+  const { session } = await until(zone.logIn('ann'))
+  await until(session.storage('bank').take('gold', 1))
+  await mesh.pass(10_000)
+  t.equal(zone.node.storage('bank').takeable('gold'), 8n)
+  mesh.crash('zone')
+  t.same([bank.takeable('sword'), bank.takeable('crown')], [5n, 1n])
+})
