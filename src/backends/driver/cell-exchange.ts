@@ -150,24 +150,21 @@ export class CellExchange implements PeerLink {
     if (!hasGap && !this.isLookDue) return
     this.isLookDue = false
     const nowMs = this.options.environment.clock.monotonicMs()
-    let isCheckDue = nowMs - this.checkedMs >= this.options.checksumIntervalMs
+    const isCheckDue = nowMs - this.checkedMs >= this.options.checksumIntervalMs
     if (isCheckDue) this.checkedMs = nowMs
     const mayForget = nowMs - this.forgottenMs >= FORGET_INTERVAL_MS
     for (const partition of this.options.partitions.values()) {
       const positions = await call(({ cells }) => cells.positions(partition.name))
       if (this.peer !== peer) return
       if (partition.name === '') {
-        const { isOneOlder } = this.readers
         await this.readers.look(call, positions, nowMs)
         if (this.peer !== peer) return
-        // An older server that has just joined waits for the compressed pieces to be replaced.
-        isCheckDue ||= isOneOlder === false && this.readers.isOneOlder === true
       }
       this.compare(peer, partition, positions, hasGap)
       await this.read(call, peer, partition, positions)
       if (mayForget) await this.forget(call, partition, positions)
       if (!isCheckDue) continue
-      const wrong = await this.rows.look(call, partition, positions, this.readers.isOneOlder === true)
+      const wrong = await this.rows.look(call, partition, positions)
       for (const row of wrong) await this.repair(call, peer, row)
     }
   }
@@ -186,8 +183,7 @@ export class CellExchange implements PeerLink {
     for (let queuedAtFirst = this.offers.length; this.offers.length > 0; ) {
       const pieces = this.offers.slice(0, MAX_PIECES_OFFERED)
       this.isOffering = true
-      const isCompressing =
-        this.options.compression && this.readers.isOneOlder === false && pieces.some(isWorthCompressing)
+      const isCompressing = this.options.compression && pieces.some(isWorthCompressing)
       const rows = (isCompressing ? await this.compressed(pieces) : pieces).map((piece) => ({
         ...piece,
         bytes: this.options.authenticator.authenticate(placeOf(piece), piece.bytes),
@@ -349,12 +345,8 @@ export class CellExchange implements PeerLink {
   private async repair(call: Call, peer: Peer, row: WrongRow): Promise<void> {
     const { environment, logger, name, replicator } = this.options
     const { partition, replica, what } = row
-    if (what === 'compressed')
-      logger.info({ backend: name, partition, replica }, 'rewriting compressed rows for an older server')
-    else {
-      logger.error({ backend: name, ...row }, `a row of the backend is ${what}: it is written again`)
-      environment.probe?.storedRowWrong?.({ ...row, what })
-    }
+    logger.error({ backend: name, ...row }, `a row of the backend is ${what}: it is written again`)
+    environment.probe?.storedRowWrong?.(row)
     await call(({ cells }) => cells.forget(partition, replica))
     if (this.peer === peer && isReplicaId(replica)) replicator.sendAgain(peer, partition, replica)
   }

@@ -2,7 +2,6 @@ import type { CellPiece, CellPosition } from '../../base/ports/backend.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
 import type { Authenticator } from './authenticator.js'
-import { isCompressed } from './piece-codec.js'
 import type { Call } from './session-keeper.js'
 
 /**
@@ -12,14 +11,14 @@ import type { Call } from './session-keeper.js'
 export const LOOK_BYTES = 8 * 1024 * 1024
 const READ_BYTES = 1024 * 1024
 
-/** A row of the backend that somebody has altered or deleted, or that an older server cannot read. */
+/** A row of the backend that somebody has altered or deleted. */
 export interface WrongRow {
   readonly partition: string
   readonly replica: string
   /** The writes that it holds, or held. */
   readonly from: number
   readonly to: number
-  readonly what: 'altered' | 'missing' | 'compressed'
+  readonly what: 'altered' | 'missing'
 }
 
 /** Where a check resumes: at the rows of this replica that end above `end`. */
@@ -53,7 +52,6 @@ export class RowCheck {
     call: Call,
     partition: Partition,
     positions: readonly CellPosition[],
-    isCompressionWrong: boolean,
   ): Promise<readonly WrongRow[]> {
     const known = positions.filter(({ replica, to }) => {
       const state = partition.replica(replica as Parameters<Partition['replica']>[0])
@@ -72,7 +70,7 @@ export class RowCheck {
         if (left <= 0) return wrong
         const query = { partition: partition.name, replica, after: end, maxBytes: READ_BYTES }
         const pieces = await call(({ cells }) => cells.read(query))
-        const found = this.firstWrong(pieces, end, to, isCompressionWrong)
+        const found = this.firstWrong(pieces, end, to)
         if (found) {
           const row = { partition: partition.name, replica, ...found }
           if (await this.isStill(call, position, row)) wrong.push(row)
@@ -95,7 +93,6 @@ export class RowCheck {
     pieces: readonly CellPiece[],
     after: number,
     to: number,
-    isCompressionWrong: boolean,
   ): Pick<WrongRow, 'from' | 'to' | 'what'> | undefined {
     if (pieces.length === 0) return { from: after, to, what: 'missing' }
     let end = after
@@ -103,8 +100,6 @@ export class RowCheck {
       if (piece.from > end) return { from: end, to: piece.from, what: 'missing' }
       if (!this.authenticator.verify(placeOf(piece), piece.bytes))
         return { from: piece.from, to: piece.to, what: 'altered' }
-      if (isCompressionWrong && isCompressed(piece.bytes))
-        return { from: piece.from, to: piece.to, what: 'compressed' }
       end = Math.max(end, piece.to)
     }
     return undefined

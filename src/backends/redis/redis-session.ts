@@ -187,9 +187,7 @@ export class RedisSession implements BackendSession {
     const { partition, replica, from, to, bytes } = piece
     const tag = this.tag(partition)
     const values = [replica, from, to, bytes, ...this.channels.carrying(tag, piece)]
-    const isTaken = (await this.run(OFFER, this.cellKeys(tag, replica), values)) === 1
-    await this.channels.wakeOlder(tag)
-    return isTaken
+    return (await this.run(OFFER, this.cellKeys(tag, replica), values)) === 1
   }
 
   private tag(part?: string): string {

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { decompressPiece } from '../../../src/backends/driver/piece-codec.js'
-import { type Backend, type BackendSession, MemoryBackend } from '../../../src/index.js'
+import { type BackendSession, MemoryBackend } from '../../../src/index.js'
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { TestMesh } from '../../../src/testing.js'
 
@@ -15,19 +15,6 @@ async function storedBytes({ cells }: BackendSession): Promise<number> {
   return total
 }
 
-/** Like a server of version 0.1, it never lists itself as a reader of compressed pieces. */
-function unlisted(store: Backend): Backend {
-  return {
-    name: store.name,
-    async connect(options) {
-      const session = await store.connect(options)
-      const offer: BackendSession['cells']['offer'] = (pieces) =>
-        session.cells.offer(pieces.filter(({ partition }) => !partition.startsWith('readers')))
-      return { ...session, cells: { ...session.cells, offer } }
-    },
-  }
-}
-
 for (const compression of [true, false]) {
   t.test(`large pieces with compression: ${compression}`, async (t) => {
     await using mesh = new TestMesh()
@@ -40,9 +27,11 @@ for (const compression of [true, false]) {
     await mesh.pass(5_000)
     t.ok(two.state.get('motd'))
     t.equal((await storedBytes(operator)) < VALUE.length / 2, compression)
-    await mesh.start('older', { backend: unlisted(backend), compression: false })
-    await mesh.pass(5_000)
-    t.ok((await storedBytes(operator)) > VALUE.length, 'nothing stays compressed beside an older server')
+    t.same(
+      (await operator.cells.positions('readers-of-format-2')).map(({ replica }) => replica).sort(),
+      ['one', 'two'],
+      'a server of 0.10.0 finds both listed as readers',
+    )
   })
 }
 

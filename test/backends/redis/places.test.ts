@@ -3,7 +3,6 @@ import { connect } from 'node:net'
 import { createServer } from 'node:tls'
 import { Redis } from 'ioredis'
 import t, { type Test } from 'tap'
-import { newsOf } from '../../../src/backends/redis/redis-news.js'
 import { freePort } from '../../../src/platform/free-port.js'
 import { RedisBackend } from '../../../src/redis.js'
 import { until } from '../../until.js'
@@ -30,22 +29,14 @@ async function listenerAt(t: Test, url: string, serverId: string) {
   return { news, session }
 }
 
-t.test('two databases are two stores, also beside a server of version 0.1', { skip }, async (t) => {
+t.test('two databases are two stores', { skip }, async (t) => {
   const { url } = await PrivateRedis.start(t)
   const live = await listenerAt(t, `${url}/0`, 'a')
   const [writer, reader] = [await listenerAt(t, `${url}/1`, 'b'), await listenerAt(t, `${url}?db=1`, 'c')]
   await writer.session.cells.offer([piece])
   await until(() => reader.news.length !== 0)
   t.same(await live.session.cells.positions(''), [])
-  const shared = 'silo:{test/}:news'
-  const older = clientOf(t, url)
-  await older.publish(shared, `${newsOf('old', piece)}x`)
-  await until(() => !(live.news.length === 0 || writer.news.length === 0))
-  t.strictSame(live.news, [undefined], 'a piece on the shared channel is only a wake-up')
-  await older.subscribe(shared)
-  const heard = new Promise((resolve) => older.once('message', (_channel, message) => resolve(message)))
-  await writer.session.cells.offer([{ ...piece, from: 1, to: 2 }])
-  t.equal(await heard, 'b\n', 'the older server is woken, and gets no piece')
+  t.same(live.news, [], 'a piece wakes no server of another database')
 })
 
 t.test('a database is the one that the URL names, unless the data is in database 0', { skip }, async (t) => {
