@@ -62,7 +62,7 @@ function meaningOf(error: unknown, dataDir: string, path: string): Error {
     return new NoNodeError(`the node on ${dataDir} has stopped or closed the connection`, { cause: error })
   if (code.startsWith('HPE_'))
     return new ControlProtocolError(
-      `the node on ${dataDir} does not answer over HTTP, so it is an older silo-mesh: restart it with version ${VERSION}`,
+      `the process on the control socket of ${dataDir} does not answer over HTTP: stop it, and start the server with version ${VERSION}`,
       { cause: error },
     )
   return toDiskError('connect to', path, error)

@@ -60,8 +60,3 @@ export class ReportedError extends SiloMeshError {
     this.indeterminate = indeterminate
   }
 }
-
-/** Gives undefined for a route that a server of an earlier version does not have, and rethrows any other error. */
-export function unlessUnknown(error: unknown): undefined {
-  if (!(error instanceof ReportedError && error.code === 'UNKNOWN_METHOD')) throw error
-}

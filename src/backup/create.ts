@@ -1,5 +1,5 @@
 import { ControlClient } from '../admin/client.js'
-import { ControlProtocolError, NoNodeError } from '../admin/errors.js'
+import { NoNodeError } from '../admin/errors.js'
 import { DEFAULT_HOLD_MS } from '../admin/routes/backup.js'
 import { routes } from '../admin/routes.js'
 import { FileNotFoundError } from '../base/model/errors.js'
@@ -127,7 +127,7 @@ export async function requireEmpty(disk: Disk, directory: string, remedy: string
 
 /** Also has a running server journal what it has accepted, so that the backup includes it. */
 async function identify(
-  { environment: { disk }, stderr }: CommandContext,
+  { environment: { disk } }: CommandContext,
   dataDir: string,
 ): Promise<Identity & Pick<Manifest, 'address'>> {
   const client = new ControlClient(routes, dataDir)
@@ -137,16 +137,11 @@ async function identify(
     const uses_backend = backend !== null && (await client.call('home', {})).place !== 'mesh'
     return { cluster_id, server_id, ...(address && { address }), ...(uses_backend && { uses_backend }) }
   } catch (error) {
-    const isOlder = error instanceof ControlProtocolError
-    const config = (isOlder || error instanceof NoNodeError) && (await loadConfig(disk, dataDir))
-    if (!config && error instanceof NoNodeError)
+    if (!(error instanceof NoNodeError)) throw error
+    const config = await loadConfig(disk, dataDir)
+    if (!config)
       throw new NoNodeError(
         `no node runs on ${dataDir}, and it has no config.json. Check the name of that directory. A server that a game embeds is backed up while it runs with startServer or serveAdmin; a stopped one by copying its directory`,
-      )
-    if (!config) throw error
-    if (isOlder)
-      stderr.write(
-        'The server runs an older version, so writes that it has not journalled yet are left out.\n',
       )
     const { backend, cluster_id, server_id, strong_keys } = config
     const uses_backend = backend !== undefined && strong_keys !== 'mesh'

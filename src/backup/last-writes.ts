@@ -1,5 +1,5 @@
 import { ControlClient } from '../admin/client.js'
-import { ControlProtocolError, NoNodeError } from '../admin/errors.js'
+import { NoNodeError } from '../admin/errors.js'
 import { routes } from '../admin/routes.js'
 import { DiskError } from '../base/model/errors.js'
 import type { CommandContext } from '../terminal/context.js'
@@ -36,7 +36,7 @@ async function awaitAppends(dataDir: string): Promise<void> {
     if (journal !== 'ok')
       throw new DiskError(journal === 'full' ? 'its disk is full' : 'its journal has failed')
   } catch (error) {
-    // A server that is stopped has no append under way, and an older one cannot be asked.
-    if (!(error instanceof NoNodeError || error instanceof ControlProtocolError)) throw error
+    // A server that is stopped has no append under way.
+    if (!(error instanceof NoNodeError)) throw error
   }
 }

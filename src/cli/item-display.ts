@@ -1,5 +1,4 @@
 import type { ControlClient } from '../admin/client.js'
-import { unlessUnknown } from '../admin/problem.js'
 import { MAX_ROWS_A_REQUEST } from '../admin/routes/inventory.js'
 import type { Routes } from '../admin/routes.js'
 import { formatDecimal, parseDecimal } from '../base/model/decimal.js'
@@ -29,8 +28,8 @@ export class ItemDisplay {
 
   /** Asks a running server for its scales, and for the names of these items. */
   static async of(client: ControlClient<Routes>, keys: readonly string[] = []): Promise<ItemDisplay> {
-    const rules = await client.call('inventory_rules', {}).catch(unlessUnknown)
-    const display = new ItemDisplay(rules?.item_scales, rules?.item_namespace, client)
+    const rules = await client.call('inventory_rules', {})
+    const display = new ItemDisplay(rules.item_scales, rules.item_namespace, client)
     await display.learn(keys)
     return display
   }
@@ -43,7 +42,7 @@ export class ItemDisplay {
     ]
     for (let from = 0; from < large.length; from += MAX_ROWS_A_REQUEST) {
       const items = large.slice(from, from + MAX_ROWS_A_REQUEST)
-      const found = await this.client?.call('item_labels', { items }).catch(unlessUnknown)
+      const found = await this.client?.call('item_labels', { items })
       for (const [index, key] of items.entries()) this.labels.set(key, found?.labels[index] ?? null)
     }
   }

@@ -200,14 +200,8 @@ t.test('what cannot be read gets an answer, and the connection ends', async (t) 
   t.ok(await client.call('look', { thing: 'x' }), 'others are served')
 })
 
-t.test('a program of the version that wrote JSON lines gets an answer in its own form', async (t) => {
-  const { control } = await serve(t)
-  const answer = JSON.parse(await say(control.path, '{"id":1,"method":"status","params":{}}\n'))
-  t.match(answer, { id: null, error: { code: 'CONTROL_PROTOCOL', retryable: false, message: /HTTP/ } })
-})
-
-/** The control server of that version, as far as it matters: it answers what it cannot read with a line of JSON. */
-async function oldServer(t: Test, path: string): Promise<Server> {
+/** A program that listens on the control socket, and does not speak HTTP. */
+async function foreignServer(t: Test, path: string): Promise<Server> {
   const server = createServer((socket) => {
     socket.on('error', () => undefined)
     socket.on('data', () =>
@@ -220,13 +214,13 @@ async function oldServer(t: Test, path: string): Promise<Server> {
   return server
 }
 
-t.test('a server of that version is named, and its socket is not taken away', async (t) => {
+t.test('a listener that speaks no HTTP is named, and its socket is not taken away', async (t) => {
   const directory = await temporaryDirectory(t)
   const path = controlPath(directory)!
-  await oldServer(t, path)
+  await foreignServer(t, path)
   await t.rejects(new ControlClient(routes, directory).call('poor', {}), {
     code: 'CONTROL_PROTOCOL',
-    message: /older silo-mesh: restart/,
+    message: /does not answer over HTTP/,
   })
   await t.rejects(serveControl(directory, { routes, handlers, logger: silentLogger, scheduler }), {
     code: 'DIRECTORY_IN_USE',

@@ -150,7 +150,7 @@ t.test('a mesh whose servers host different worlds comes back from the backups o
   }
   for (const server of restored) {
     await until(() => !server.node.status().numberingHeld)
-    await until(async () => (await server.run(['take-over'])).exitCode, { is: 0 })
+    await until(async () => (await server.run(['reclaim'])).exitCode, { is: 0 })
   }
   await until(() => restored.every(({ node }, index) => contentsOf(node).join() === before[index]!.join()))
   await restored[2]!.node.anchors.create(PLACE, PATIENT)
@@ -173,7 +173,7 @@ t.test('one server comes back from a backup that was taken under load', async (t
   t.match(await c.run(['backup', 'restore', backup]), { exitCode: 0, stderr: /silo-mesh reclaim/ })
   const restored = await serve(await mesh.start('c', { raft: RAFT }))
   await until(() => !restored.node.status().numberingHeld)
-  await until(async () => (await restored.run(['take-over'])).exitCode, { is: 0 })
+  await until(async () => (await restored.run(['reclaim'])).exitCode, { is: 0 })
   await until(() => contentsOf(restored.node).join() === contentsOf(a.node).join())
   await takeAll(restored.node, 26)
   await until(async () => (await a.run(['audit'])).exitCode, { is: 0 })

@@ -15,7 +15,7 @@ const health = {
       found_on: v.optional(v.array(v.string())),
     }),
   ),
-  /** Suggestions that have no part in the verdict. Earlier versions give none. */
+  /** Suggestions that have no part in the verdict. */
   advice: v.optional(v.array(v.object({ topic: v.string(), message: v.string(), remedy: v.string() }))),
   server_id: v.string(),
   cluster_id: v.string(),

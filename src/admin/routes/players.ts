@@ -32,28 +32,23 @@ const plan = {
   save: v.object(earlierSave),
   revision: v.string(),
   changes: amounts,
-  // Version 0.6.0 sends none of these three.
-  replaces_damaged: v.optional(v.boolean()),
-  withheld: v.optional(
-    v.array(
-      v.object({
-        ...itemAmount,
-        cause: v.picklist(['held', 'doubt']),
-        reason: v.string(),
-        follows: v.optional(nullableText),
-        holders,
-      }),
-    ),
+  replaces_damaged: v.boolean(),
+  withheld: v.array(
+    v.object({
+      ...itemAmount,
+      cause: v.picklist(['held', 'doubt']),
+      reason: v.string(),
+      follows: v.optional(nullableText),
+      holders,
+    }),
   ),
-  unsearched: v.optional(texts),
+  unsearched: texts,
   moves: v.array(v.object({ ...itemAmount, storage: v.string(), world: nullableText })),
-  // Version 0.8.0 sends none of these three.
-  deals: v.optional(v.array(v.object({ ...itemAmount, partners: texts }))),
-  keeps_deals: v.optional(v.boolean()),
-  deals_uncovered: v.optional(texts),
-  // Version 0.9.0 sends neither of these two.
-  excess: v.optional(amounts),
-  kept: v.optional(amounts),
+  deals: v.array(v.object({ ...itemAmount, partners: texts })),
+  keeps_deals: v.boolean(),
+  deals_uncovered: texts,
+  excess: amounts,
+  kept: amounts,
   unpaid: amounts,
   uncovered: texts,
   skipped: texts,

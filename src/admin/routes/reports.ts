@@ -106,7 +106,6 @@ const status = v.object({
       entries: v.number(),
       version_vector: v.record(v.string(), v.number()),
       complete: v.boolean(),
-      settled: v.optional(v.pipe(v.boolean(), v.description('Deprecated: the same value as complete.'))),
       unnumbered: v.number(),
       checksum: v.number(),
     }),
@@ -230,11 +229,8 @@ const ledgerSource = v.object({
   lacks_worlds: v.nullish(v.array(v.string())),
 })
 
-/** A server before 0.7.0 omits them. */
-const shortfalls = v.optional(
-  v.array(
-    v.object({ server_id: v.string(), cause: v.string(), period: v.nullish(period), message: v.string() }),
-  ),
+const shortfalls = v.array(
+  v.object({ server_id: v.string(), cause: v.string(), period: v.nullish(period), message: v.string() }),
 )
 
 const ledgerFilter = {

@@ -16,14 +16,14 @@ export const worldRoutes = {
     'List the worlds of the mesh, with the servers that host them',
     {},
     /**
-     * `hosted`: by the server that answers. `lasting_hosts`: those that can keep the world; versions before 0.7.0 omit it.
+     * `hosted`: by the server that answers. `lasting_hosts`: those that can keep the world.
      * `doubtful_hosts`: those among them that may lack the writes of the others.
      */
     v.object({
       world,
       hosted: v.boolean(),
       hosts: v.array(v.string()),
-      lasting_hosts: v.optional(v.array(v.string())),
+      lasting_hosts: v.array(v.string()),
       doubtful_hosts: v.optional(v.array(v.string())),
     }),
   ),

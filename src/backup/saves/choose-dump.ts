@@ -33,11 +33,9 @@ export function chooseDumps(
   if (saves.length === 0 && holdMs !== undefined)
     throw new UsageError('--hold-ms goes with --saves or --saves-command')
   const dumps = saves.map((text, index) => DUMPS[kindOfPlace(text)](text, placeAt(index, saves.length)))
-  // An earlier version took the last of several flags, so a script may well name one place twice.
-  const distinct = saves.filter(
-    (_, index) => dumps.findIndex(({ from }) => from === dumps[index]!.from) === index,
-  )
-  return distinct.length === saves.length ? dumps : chooseDumps({ saves: distinct }, backup, common)
+  const repeated = dumps.find((dump, index) => dumps.findIndex(({ from }) => from === dump.from) !== index)
+  if (repeated) throw new UsageError(`--saves names ${repeated.from} twice. Give each place once`)
+  return dumps
 }
 
 /** Tells what a value of `--saves` names. @throws UsageError */

@@ -14,7 +14,7 @@ import { addClientOptions, ask, type CommonOptions } from './common.js'
 type Health = Pick<Given<'health'>, 'verdict' | 'findings' | 'advice'> & { readonly server_id?: string }
 
 const TONES = { healthy: 'good', warning: 'doubtful', failure: 'bad' } as const
-/** Enough for the answers of all peers, and for a server of an earlier version, which first counts its items. */
+/** Enough for the answers of all peers, also on a busy machine. */
 const SURVEY_MS = 20_000
 const MOST_NAMED = 5
 

@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { unlessUnknown } from '../../admin/problem.js'
 import { DEPARTURE_GRACE_MS, LAST_SAVES_MS } from '../../base/model/timings.js'
 import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -61,9 +60,8 @@ async function listSaves(context: CommandContext, options: CommonOptions): Promi
 
 /** Has the server reconcile what it can. Of the rest, a script is warned and goes on, whereas a person at a terminal is asked. */
 async function warnOfSaves(context: CommandContext, options: LeaveOptions): Promise<void> {
-  const { remedy } =
-    (await ask(context, options, 'saves_reconcile', {}, LAST_SAVES_MS).catch(unlessUnknown)) ?? {}
-  const saves = (await askAll(context, { ...options, json: false }, 'saves', {}).catch(unlessUnknown)) ?? []
+  const { remedy } = await ask(context, options, 'saves_reconcile', {}, LAST_SAVES_MS)
+  const saves = await askAll(context, { ...options, json: false }, 'saves', {})
   const stranded = saves
     .filter((save) => !save.is_open || save.stays_open)
     .map(({ id, kind }) => `${kind} ${id}`)

@@ -69,10 +69,7 @@ export function addMembers(program: Command, context: CommandContext): void {
       if (!options.json) context.stdout.write(`removed ${servers.join(', ')}, and all invites\n`)
       printKey(context, options, key)
     })
-  const takingOver = program
-    .command('reclaim')
-    .alias('take-over')
-    .description('Reclaim the items of a lost copy of this server')
+  const takingOver = program.command('reclaim').description('Reclaim the items of a lost copy of this server')
   addClientOptions(takingOver)
     .addHelpText('after', `\n${TAKING_OVER}`)
     .action((options: CommonOptions) => takeOver(context, options))
@@ -131,7 +128,7 @@ async function riskToWorlds(
     return `a world may lose its last host, which was not checked because ${worlds}`
   const isRetired = (host: string) => servers.includes(host)
   const lost = worlds.filter(
-    ({ hosts, lasting_hosts = hosts }) => hosts.some(isRetired) && lasting_hosts.every(isRetired),
+    ({ hosts, lasting_hosts }) => hosts.some(isRetired) && lasting_hosts.every(isRetired),
   )
   const outdated = riskOfOutdatedHosts(
     worlds.filter((world) => !lost.includes(world)),
@@ -149,7 +146,7 @@ function riskOfOutdatedHosts(
   worlds: readonly Given<'worlds'>[],
   isRetired: (host: string) => boolean,
 ): string | undefined {
-  const risks = worlds.flatMap(({ doubtful_hosts: doubtful = [], lasting_hosts: lasting = [], world }) => {
+  const risks = worlds.flatMap(({ doubtful_hosts: doubtful = [], lasting_hosts: lasting, world }) => {
     const remaining = lasting.filter((host) => !isRetired(host))
     const isAtRisk = remaining.length < lasting.length && remaining.every((host) => doubtful.includes(host))
     return isAtRisk ? `${plain(world)} (${remaining.join(', ')})` : []

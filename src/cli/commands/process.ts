@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
-import { ReportedError, unlessUnknown } from '../../admin/problem.js'
+import { ReportedError } from '../../admin/problem.js'
 import type { Given } from '../../admin/routes.js'
 import { OverloadedError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
@@ -86,22 +86,14 @@ function describeLostSaves(
   )
 }
 
-/** There is no outcome from a server of an earlier version, or from a game that ends its process before the answer. */
+/** There is no outcome from a game that ends its process before the answer. */
 async function askToStop(
   context: CommandContext,
   options: StopOptions,
 ): Promise<Given<'stop_and_wait'> | undefined> {
   const input = { keep_rights: options.keepRights }
   try {
-    const outcome = await ask(context, options, 'stop_and_wait', input, STOP_MS).catch(unlessUnknown)
-    if (!outcome)
-      await ask(context, options, 'stop', input).catch((error: unknown) => {
-        // A server from before the keepers refuses the option, and keeps its rights in any case.
-        if (!(options.keepRights && error instanceof ReportedError && error.code === 'INVALID_ARGUMENT'))
-          throw error
-        return ask(context, options, 'stop', {})
-      })
-    return outcome
+    return await ask(context, options, 'stop_and_wait', input, STOP_MS)
   } catch (error) {
     if (error instanceof ReportedError) throw error
     context.stderr.write('the server has not said how its stop went: see its log\n')

@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { unlessUnknown } from '../../admin/problem.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
@@ -13,13 +12,10 @@ export function addStatus(program: Command, context: CommandContext): void {
 async function status(context: CommandContext, options: CommonOptions): Promise<void> {
   const { stdout, variables } = context
   const status = await ask(context, options, 'status', {})
-  // A server of an earlier version has no verdict, and its status is still worth showing.
-  const health = await ask(context, options, 'health', {})
-    .catch(unlessUnknown)
-    .catch((error: Error) => {
-      context.stderr.write(`warning: the health is unknown: ${error.message}\n`)
-      return undefined
-    })
+  const health = await ask(context, options, 'health', {}).catch((error: Error) => {
+    context.stderr.write(`warning: the health is unknown: ${error.message}\n`)
+    return undefined
+  })
   if (options.json) {
     printJson(stdout, { ...status, ...(health && { verdict: health.verdict, findings: health.findings }) })
     return

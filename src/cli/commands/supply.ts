@@ -1,5 +1,4 @@
 import { type Command, Option } from 'commander'
-import { unlessUnknown } from '../../admin/problem.js'
 import { MAX_BROWSED } from '../../admin/routes/browse.js'
 import { DEFAULT_SUPPLY_LIMIT, SUPPLY_ORDERS } from '../../admin/routes/supply.js'
 import type { Given } from '../../admin/routes.js'
@@ -80,9 +79,7 @@ async function showSupply(
   const period = sort === 'day' ? 'day' : 'hour'
   const query = { item, search, sort, limit, depositors: period, fresh: true, timeout_ms: timeoutMs } as const
   const supply = await ask(context, options, 'supply', query, timeoutMs + COUNT_MS)
-  // A server of an earlier version names only the largest storages.
-  const ranking =
-    item === undefined ? undefined : await rank(item).catch(prefix === undefined ? unlessUnknown : undefined)
+  const ranking = item === undefined ? undefined : await rank(item)
   if (options.json) {
     printJson(stdout, { ...supply, ...(ranking && { ranking }) })
     return

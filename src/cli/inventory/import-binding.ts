@@ -1,5 +1,4 @@
 import type { ControlClient } from '../../admin/client.js'
-import { unlessUnknown } from '../../admin/problem.js'
 import type { Routes } from '../../admin/routes.js'
 import { LockLostError } from '../../base/model/errors.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -22,7 +21,7 @@ export async function bindImport(
   if (local) return unbound('--local does not ask the other servers')
   const released = new AbortController()
   const states = client.follow('import_binding', { id, timeout_ms: timeoutMs }, released.signal)
-  let state = (await states.next().catch(unlessUnknown))?.value?.state
+  let state = (await states.next()).value?.state
   if (state === 'waiting') {
     stderr.write('another command is importing the same rows; waiting for it\n')
     state = (await states.next()).value?.state

@@ -1,5 +1,5 @@
 import { ControlClient } from '../../admin/client.js'
-import { ReportedError, unlessUnknown } from '../../admin/problem.js'
+import { ReportedError } from '../../admin/problem.js'
 import { type Routes, routes } from '../../admin/routes.js'
 import { AbortedError, FileNotFoundError } from '../../base/model/errors.js'
 import { decodeText, lineAt } from '../../base/util/decode-text.js'
@@ -93,12 +93,9 @@ async function pack({ environment, stderr }: CommandContext, client: ControlClie
   const notice = environment.scheduler.after(HINT_MS, () =>
     stderr.write('packing the storages, so that the next start is quick\n'),
   )
-  const answer = await client
-    .call('pack', {}, PACK_MS)
-    .catch(unlessUnknown)
-    .catch(() => ({ finished: false }))
+  const answer = await client.call('pack', {}, PACK_MS).catch(() => ({ finished: false }))
   notice.cancel()
-  if (answer?.finished === false)
+  if (!answer.finished)
     stderr.write(
       "note: the rows are safe, but not packed yet, so the next start may be slow. See the server's log\n",
     )
@@ -151,7 +148,7 @@ async function hintAtUpperCase(
   client: ControlClient<Routes>,
   { upperCaseId }: ImportPlan,
 ): Promise<void> {
-  if (upperCaseId === undefined || (await client.call('upper_case', {}).catch(unlessUnknown))?.merged) return
+  if (upperCaseId === undefined || (await client.call('upper_case', {})).merged) return
   stderr.write(
     `note: ids in upper case, such as ${plain(upperCaseId)}, are other items than those in lower case. If they are ` +
       "Bukkit's names for the same items, run `silo-mesh storage merge-upper-case`, before or after the import\n",

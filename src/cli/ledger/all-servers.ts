@@ -46,11 +46,8 @@ export async function showAllLedgers(
         "a container's latest moves may be listed only after its next save, whereas --sum counts them at once\n",
       )
   }
-  // A server of version 0.2 does not say whether there are more.
-  if (before !== undefined || (left === 0 && pages[0]!.next === undefined))
-    context.stderr.write(
-      `older lines are left out: raise --limit${before ? `, or continue with --before ${before}` : ''}\n`,
-    )
+  if (before !== undefined)
+    context.stderr.write(`older lines are left out: raise --limit, or continue with --before ${before}\n`)
   return reportSources(context, servers)
 }
 

@@ -9,7 +9,7 @@ type Source = Given<'ledger_mesh'>['servers'][number]
 /** A network of disposable servers has thousands that are gone. */
 const GONE_NAMED = 20
 
-/** Names whatever the answer lacks, and returns the exit code. It goes by the sources, since a server before 0.7.0 sends no shortfalls. */
+/** Names whatever the answer lacks, and returns the exit code. */
 export function reportSources({ stderr }: CommandContext, servers: readonly Source[]): number {
   const sources = servers.map(sourceFromWire)
   const noticesOf = (isGone: boolean) => {

@@ -51,7 +51,7 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     ...(accepted.length > 0 && { accept_items: accepted.map(({ item }) => item) }),
   }
   const plan =
-    accepted.length > 0 || (acceptDoubling && cautious.withheld?.some(({ cause }) => cause === 'doubt'))
+    accepted.length > 0 || (acceptDoubling && cautious.withheld.some(({ cause }) => cause === 'doubt'))
       ? await ask(
           context,
           options,
@@ -68,10 +68,10 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
   if (plan.needs_consent && !acceptDoubling) {
     if (json) printJson(stdout, { ...plan, undo: null })
     const advice = adviceOnConsent({
-      replacesDamaged: plan.replaces_damaged === true,
+      replacesDamaged: plan.replaces_damaged,
       isUndo: plan.save.reason === 'restore',
       hasPattern: pattern !== undefined,
-      leavesOutExcess: (plan.excess ?? []).some((each) => isLeftOut(plan, each)),
+      leavesOutExcess: plan.excess.some((each) => isLeftOut(plan, each)),
       consent: 'Pass --accept-doubling to consent',
     })
     throw new RefusedError(`this restore may double items, so nothing has changed. ${advice}`)
@@ -90,7 +90,7 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
     waitMs,
   )
   if (json) return printJson(stdout, done)
-  if (!plan.unsearched?.length)
+  if (plan.unsearched.length === 0)
     for (const warning of warningOfUnsearched(done)) stderr.write(`warning: ${plain(warning)}\n`)
   stdout.write(
     done.undo === null && !done.replaces_damaged
@@ -104,7 +104,7 @@ export async function restorePlayer(context: CommandContext, options: RestoreCom
 }
 
 /** The withheld changes that the operator has named. @throws RefusedError if a named item is not in the plan */
-function acceptedOf({ changes, withheld = [] }: Plan, named: readonly string[]): Withheld[] {
+function acceptedOf({ changes, withheld }: Plan, named: readonly string[]): Withheld[] {
   const unknown = named.find((item) => ![...changes, ...withheld].some((each) => each.item === item))
   if (unknown !== undefined && withheld.length > 0)
     throw new RefusedError(
@@ -139,7 +139,7 @@ function printPlan(
       ['left out without --accept-item', 'by', 'because'],
       leftOut.map((each) => [...cellsOf(each), each.reason]),
     )
-  if (plan.kept?.length && changes.length > 0)
+  if (plan.kept.length > 0 && changes.length > 0)
     printTable(
       stdout,
       ['gained since, which stays and must not be made of what returns', 'by'],
@@ -151,7 +151,7 @@ function printPlan(
       ['moved since, which stays', 'for the player', 'storage'],
       moves.map((move) => [...cellsOf(move), placeName(move)]),
     )
-  const { deals = [], deals_uncovered: dealsUncovered = [], keeps_deals: keepsDeals } = plan
+  const { deals, deals_uncovered: dealsUncovered, keeps_deals: keepsDeals } = plan
   if (deals.length > 0)
     printTable(
       stdout,
@@ -195,20 +195,20 @@ function printPlan(
   for (const warning of warnings) stderr.write(`warning: ${plain(warning)}\n`)
 }
 
-function whyNothingChanges({ withheld = [] }: Plan, pattern: string | undefined): string {
+function whyNothingChanges({ withheld }: Plan, pattern: string | undefined): string {
   if (withheld.length > 0) return 'every change is left out'
   return pattern === undefined
     ? 'the player already has these items'
     : `nothing that the player has lost matches ${plain(shellWord(pattern))}`
 }
 
-function isLeftOut({ withheld = [] }: Plan, { item }: Pick<Withheld, 'item'>): boolean {
+function isLeftOut({ withheld }: Plan, { item }: Pick<Withheld, 'item'>): boolean {
   return withheld.some((each) => each.item === item)
 }
 
 /** An accepted item has a warning of its own. */
 function warningsOfExcess(display: ItemDisplay, plan: Plan, accepted: readonly Withheld[]): string[] {
-  const { changes, excess = [] } = plan
+  const { changes, excess } = plan
   const warnings = excess
     .filter((each) => !isLeftOut(plan, each) && !accepted.some(({ item }) => item === each.item))
     .map(
@@ -220,7 +220,7 @@ function warningsOfExcess(display: ItemDisplay, plan: Plan, accepted: readonly W
   return warnings
 }
 
-function warningOfUnsearched({ unsearched = [] }: Plan): string[] {
+function warningOfUnsearched({ unsearched }: Plan): string[] {
   return unsearched.length > 0
     ? [`the unique items that return were not looked for in ${unsearched.join('; ')}`]
     : []

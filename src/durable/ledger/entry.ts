@@ -221,7 +221,7 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
 }
 
 /** The text of a large item may survive only in the line of a deal. */
-export function wantsDeals({ deals, definitions }: LedgerFilter): boolean {
+function wantsDeals({ deals, definitions }: LedgerFilter): boolean {
   return deals === true || definitions !== undefined
 }
 

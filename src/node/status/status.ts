@@ -30,8 +30,6 @@ export interface PartitionStatus {
   readonly versionVector: Readonly<Record<ReplicaId, number>>
   /** False while a catch-up is under way: quantities may lag behind. */
   readonly complete: boolean
-  /** @deprecated Use `complete`, which has the same value. */
-  readonly settled: boolean
   /**
    * The number of entries with local writes that have no sequence number yet. Quantities include these writes, but
    * `versionVector`, `checksum` and other servers do not. They linger only while numbering is held or the disk is
@@ -256,7 +254,6 @@ export function describePartition(partition: Partition, unnumbered: number): Par
     entries: partition.table.entryCount,
     versionVector: Object.fromEntries(states.map(({ replica, known }) => [replica, known])),
     complete,
-    settled: complete,
     unnumbered,
     checksum: states.reduce((sum, { checksum }) => (sum + checksum) | 0, 0),
   }
