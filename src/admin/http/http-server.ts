@@ -98,8 +98,10 @@ function addOpenRoutes(app: FastifyInstance, served: ServedNode): ReadonlySet<st
     const { findings, verdict } = judge(facts)
     const checks = [...new Set(findings.map(({ check }) => check))].join(', ')
     const hasStarted = facts.status.standing === 'ready' && !facts.unreachedDatabase
+    // Every server finds an outdated one, which would otherwise take them all out at once.
+    const hasFailed = findings.some(({ check, severity }) => severity === 'failure' && check !== 'versions')
     return reply
-      .code(hasStarted && verdict !== 'failure' ? 200 : 503)
+      .code(hasStarted && !hasFailed ? 200 : 503)
       .type(TEXT)
       .send(checks === '' ? `${verdict}\n` : `${verdict}: ${checks}\n`)
   })

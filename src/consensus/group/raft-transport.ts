@@ -28,16 +28,12 @@ export interface GroupMessage extends RaftGroup {
   readonly message: Message
 }
 
-/**
- * A message may be relayed by one server, which every protocol version does. Longer ways use routed
- * messages.
- */
+/** A message may be relayed by one server. Longer ways use routed messages. */
 const MAX_RELAYS = 1
 
 /**
- * The feature of a relay that routes a message to a server with which it has no link. An edge does not know its hubs'
- * links, so it may use only such a hub as a relay. That is worth it because relayed messages overtake a backlog of
- * deltas, and routed ones do not.
+ * The feature of a relay that routes a message to a server with which it has no link. An edge of 0.10.0 uses only such a hub
+ * as a relay. That is worth it because relayed messages overtake a backlog of deltas, and routed ones do not.
  */
 export const ROUTES_RAFT_FEATURE = 'routes-raft'
 

@@ -7,7 +7,7 @@ import { HELLO_TIMEOUT_MS } from './link-manager-options.js'
 
 /** How a hello exchange ended. */
 export type GreetingOutcome =
-  | { readonly kind: 'up'; readonly hello: Hello; readonly version: number }
+  | { readonly kind: 'up'; readonly hello: Hello }
   | ({ readonly kind: 'refused'; readonly by: 'local' | 'remote'; readonly serverId: string } & Refusal)
   | { readonly kind: 'lost'; readonly reason: string }
 
@@ -94,7 +94,7 @@ export class Greeting implements ChannelHandler {
           this.options.join(effect.request).then((answer) => this.answerJoin(answer))
           break
         case 'up':
-          this.finish({ kind: 'up', hello: effect.hello, version: effect.version })
+          this.finish({ kind: 'up', hello: effect.hello })
           break
         case 'refused': {
           const { by, reason, detail, serverId } = effect

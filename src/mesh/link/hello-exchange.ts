@@ -1,6 +1,6 @@
 import { FrameError, type RefusalReason } from '../../base/model/errors.js'
+import { OLDEST_PEER_VERSION, VERSION } from '../../version.js'
 import {
-  commonVersion,
   decodeHello,
   decodeHelloMessage,
   decodeHelloVersions,
@@ -8,7 +8,9 @@ import {
   encodeHelloMessage,
   type Hello,
   type HelloMessage,
+  haveCommonVersion,
   type JoinMessage,
+  LARGE_ENVELOPES_FEATURE,
   type Refusal,
 } from './hello.js'
 import { type HandshakeBinding, helloProof, proofMatches, type Role } from './proof.js'
@@ -20,7 +22,7 @@ export type HelloEffect =
   | { readonly do: 'admit'; readonly hello: Hello }
   /** Answer a token, and close the channel. */
   | { readonly do: 'join'; readonly request: JoinMessage['request'] }
-  | { readonly do: 'up'; readonly hello: Hello; readonly version: number }
+  | { readonly do: 'up'; readonly hello: Hello }
   | ({
       readonly do: 'refused'
       readonly by: 'local' | 'remote'
@@ -42,7 +44,7 @@ export type HelloEffect =
 export class HelloExchange {
   private state: 'awaiting-hello' | 'awaiting-admission' | 'awaiting-ready' | 'joining' | 'over' =
     'awaiting-hello'
-  private remote: { hello: Hello; version: number } | undefined
+  private remote: Hello | undefined
 
   constructor(
     private readonly role: Role,
@@ -70,7 +72,7 @@ export class HelloExchange {
     }
     if (message.kind === 'refusal') {
       this.state = 'over'
-      const serverId = this.remote?.hello.serverId ?? message.serverId
+      const serverId = this.remote?.serverId ?? message.serverId
       return [{ do: 'refused', by: 'remote', reason: message.reason, detail: message.detail, serverId }]
     }
     if (message.kind === 'hello' && this.state === 'awaiting-hello') return this.onHello(message)
@@ -101,11 +103,13 @@ export class HelloExchange {
   private onHello(message: { hello: Uint8Array; proof: Uint8Array }): HelloEffect[] {
     try {
       const theirs = decodeHelloVersions(message.hello)
-      const version = commonVersion(this.own, theirs)
-      if (version === undefined) {
+      if (!haveCommonVersion(this.own, theirs)) {
         const { minVersion, maxVersion } = this.own
         const ranges = `${minVersion} to ${maxVersion} here, ${theirs.minVersion} to ${theirs.maxVersion} there`
-        return this.refuse('unsupported-version', `protocol versions ${ranges}`)
+        return this.refuse(
+          'unsupported-version',
+          `protocol versions ${ranges}; upgrade the older server, and remove its protocol_version`,
+        )
       }
       const other = this.role === 'initiator' ? 'acceptor' : 'initiator'
       if (!proofMatches(helloProof(this.secret, other, this.binding, message.hello), message.proof)) {
@@ -118,7 +122,12 @@ export class HelloExchange {
           `the clusters are '${this.own.clusterId}' and '${hello.clusterId}'`,
         )
       }
-      this.remote = { hello, version }
+      this.remote = hello
+      if (!hello.features.includes(LARGE_ENVELOPES_FEATURE))
+        return this.refuse(
+          'unsupported-version',
+          `${hello.serverId} runs a release before ${OLDEST_PEER_VERSION}, which cannot share a mesh with ${VERSION}; upgrade or stop it`,
+        )
       this.state = 'awaiting-admission'
       return [{ do: 'admit', hello }]
     } catch (error) {
@@ -139,14 +148,14 @@ export class HelloExchange {
 
   private up(): HelloEffect[] {
     this.state = 'over'
-    return [{ do: 'up', ...this.remote! }]
+    return [{ do: 'up', hello: this.remote! }]
   }
 
   private refuse(reason: RefusalReason, detail: string): HelloEffect[] {
     // Once the initiator has the acceptor's hello it may open the link, and would read a refusal as a broken frame.
     const mayBeUp = this.state === 'awaiting-ready'
     this.state = 'over'
-    const serverId = this.remote?.hello.serverId ?? ''
+    const serverId = this.remote?.serverId ?? ''
     const refused = { do: 'refused', by: 'local', reason, detail, serverId } as const
     if (mayBeUp) return [refused]
     const reportedServerId = this.remote === undefined ? '' : this.own.serverId

@@ -48,13 +48,13 @@ export interface JoinMessage {
   readonly request: JoinRequest
 }
 
-/** Protocol versions that this program speaks. */
-export const MIN_PROTOCOL_VERSION = 4
-export const MAX_PROTOCOL_VERSION = 6
-/** From this version on servers sign their sums, and know tokens and rotated secrets. */
-export const TRUST_PROTOCOL_VERSION = 5
-/** From this version on servers route messages for each other, and form tiers. */
-export const ROUTING_PROTOCOL_VERSION = 6
+/** The protocol version that this program speaks. */
+export const PROTOCOL_VERSION = 6
+/**
+ * The feature of a server that handles a routed envelope above `MAX_MESSAGE_BYTES`. Releases before `OLDEST_PEER_VERSION` speak
+ * the same protocol version, so its absence is what gives them away.
+ */
+export const LARGE_ENVELOPES_FEATURE = 'large-envelopes'
 
 const MAX_HELLO_MESSAGE_BYTES = 4096
 const MAX_FEATURES = 32
@@ -115,13 +115,11 @@ export function decodeHelloVersions(bytes: Uint8Array): { minVersion: number; ma
   return { minVersion, maxVersion }
 }
 
-/** Highest version that both speak; undefined when there is none. */
-export function commonVersion(
+export function haveCommonVersion(
   mine: { minVersion: number; maxVersion: number },
   theirs: { minVersion: number; maxVersion: number },
-): number | undefined {
-  const highest = Math.min(mine.maxVersion, theirs.maxVersion)
-  return highest >= mine.minVersion && highest >= theirs.minVersion ? highest : undefined
+): boolean {
+  return mine.minVersion <= theirs.maxVersion && theirs.minVersion <= mine.maxVersion
 }
 
 /** Fields beyond the known ones come from a newer version and are ignored. @throws FrameError */

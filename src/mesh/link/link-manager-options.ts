@@ -37,8 +37,6 @@ export interface LinkManagerOptions {
   readonly joinsQueues?: boolean
   /** Compress large frames when the peer can too. Default true. */
   readonly compression?: boolean
-  /** The highest one that it offers. Default `MAX_PROTOCOL_VERSION`. */
-  readonly protocolVersion?: number
   /** Default `MAX_LINKS`. */
   readonly maxLinks?: number
   /**

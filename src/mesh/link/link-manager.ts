@@ -27,8 +27,8 @@ import {
   encodeHello,
   type Hello,
   INSTANCE_ID_BYTES,
-  MAX_PROTOCOL_VERSION,
-  MIN_PROTOCOL_VERSION,
+  LARGE_ENVELOPES_FEATURE,
+  PROTOCOL_VERSION,
   type Refusal,
 } from './hello.js'
 import { FROM_BEFORE_RESTORE, Lineage } from './lineage.js'
@@ -93,6 +93,7 @@ export class LinkManager {
     this.features = [
       ...(options.compression === false ? [] : [DEFLATE_FEATURE]),
       ...(processName === undefined ? [] : [processFeature(processName)]),
+      LARGE_ENVELOPES_FEATURE,
       ...(options.features ?? []),
     ]
     requireValidHello(this.hello(replicaId(options.serverId, '0')))
@@ -354,8 +355,8 @@ export class LinkManager {
 
   private hello(replica: ReplicaId): Hello {
     return {
-      minVersion: MIN_PROTOCOL_VERSION,
-      maxVersion: this.options.protocolVersion ?? MAX_PROTOCOL_VERSION,
+      minVersion: PROTOCOL_VERSION,
+      maxVersion: PROTOCOL_VERSION,
       clusterId: this.options.clusterId,
       serverId: this.options.serverId,
       replicaId: replica,
@@ -402,7 +403,7 @@ export class LinkManager {
   private install(
     channel: Channel,
     { place }: Transport,
-    { hello, version }: { readonly hello: Hello; readonly version: number },
+    { hello }: { readonly hello: Hello },
     report: (outcome: DialOutcome) => void,
   ): ChannelHandler {
     const claim = { initiatedHere: channel.initiator, way: place, instanceId: hello.instanceId }
@@ -418,7 +419,6 @@ export class LinkManager {
         features: new Set(hello.features),
         listenAddress: hello.listenAddress,
         publicKey: channel.remotePublicKey,
-        protocolVersion: version,
         remoteAddress: channel.remoteAddress,
       },
       environment: this.options.environment,

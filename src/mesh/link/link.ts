@@ -19,8 +19,6 @@ export interface RemoteFacts {
   readonly listenAddress: string
   /** 32 bytes, proven in the channel's handshake. */
   readonly publicKey: Uint8Array
-  /** The highest protocol version that both sides speak. */
-  readonly protocolVersion: number
   /** Address of the socket's other end, for people and logs. */
   readonly remoteAddress: string
 }

@@ -511,7 +511,7 @@ export function raftLinks(gossip: GossipDriver, isQuiet: (server: string) => boo
         if (peer.linked.has(server) && !peer.isObserver && !isQuiet(peer.server)) return peer.server
       if (bytes > MAX_CONTROL_BYTES) return undefined
       const hop = gossip.nextHop(server)
-      return hop?.routesRaft && hop.server !== server && !isQuiet(hop.server) ? hop.server : undefined
+      return hop && hop.server !== server && !isQuiet(hop.server) ? hop.server : undefined
     },
     route: (server, message) => {
       const link = gossip.linkTo(server)

@@ -4,6 +4,7 @@ import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import { VERSION } from '../../version.js'
 import type { Admission } from '../gossip/core/quorum.js'
+import { PROTOCOL_VERSION } from '../link/hello.js'
 import type { HubWish } from '../overlay/core/ranking.js'
 import { type KeeperState, type MemberDirectory, type MemberRecord, memberToValue } from './members.js'
 
@@ -15,7 +16,6 @@ export interface PresenceOptions {
   readonly directory: MemberDirectory
   readonly publicKey: Uint8Array
   readonly address: () => string
-  readonly protocolVersion: number
   /** Undefined if this server cannot take part in tiers. */
   readonly hub: HubWish | undefined
   readonly secretGeneration: () => number
@@ -103,7 +103,7 @@ export class Presence {
       memoryOnly: dataDir === undefined,
       departed,
       startedMs: this.startedMs,
-      protocolVersion: this.options.protocolVersion,
+      protocolVersion: PROTOCOL_VERSION,
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
       settings: this.options.settings,

@@ -186,7 +186,7 @@ export class Overlay {
       ranking,
       worlds: directory.get(serverId)?.worlds ?? [],
       voters: voters(),
-      linked: new Set(linked.filter((peer) => peer.routes && !peer.isObserver).map(({ server }) => server)),
+      linked: new Set(linked.filter((peer) => !peer.isObserver).map(({ server }) => server)),
       isAsked: !this.options.isObserver(serverId) && linked.some(({ stance }) => stance.ask !== 'nothing'),
       isLive: (server) => this.isLive(server),
       isStalled: (server) => gossip.replicator.peers.get(server)?.stance.isStalled === true,

@@ -1,7 +1,6 @@
 import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
-import { TRUST_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { isSecretOf } from '../../mesh/trust/key-ring.js'
 import { rotate } from '../../mesh/trust/rotation.js'
 import type { NodeCore } from '../node-core.js'
@@ -54,7 +53,7 @@ export class Keys {
    * receive the new secret on the strength of their own keys, even after an absence, and store it in
    * `mesh-rotated.key`. A memory-only server without a `keyFile` needs that file at its next start. If this server
    * crashes during the rotation, another server rotates again.
-   * @throws TrustChangeRefusedError in a mesh with a backend or an older server, and while the keys of half of the
+   * @throws TrustChangeRefusedError in a mesh with a backend, and while the keys of half of the
    * voters are unknown here; NoQuorumError, OutcomeUnknownError
    */
   async rotate(options: StrongOptions = {}): Promise<void> {
@@ -65,15 +64,7 @@ export class Keys {
 }
 
 /** @throws TrustChangeRefusedError */
-export function requireRotatable({ config, groups, links }: NodeCore): void {
-  const older = [...links.links].flatMap(([server, { remote }]) =>
-    remote.protocolVersion < TRUST_PROTOCOL_VERSION ? [server] : [],
-  )
-  if (config.protocolVersion < TRUST_PROTOCOL_VERSION) older.splice(0, older.length, config.serverId)
-  if (older.length > 0)
-    throw new TrustChangeRefusedError(
-      `upgrade ${older.join(', ')} first: before protocol version ${TRUST_PROTOCOL_VERSION} a server ignores rotations`,
-    )
+export function requireRotatable({ config, groups }: NodeCore): void {
   if (config.backend || groups.peerHasBackend)
     throw new TrustChangeRefusedError(
       'this mesh has a backend, which a new mesh secret would not protect. Change the password of the backend, and retire the server: see docs/operations/security.md',

@@ -1,7 +1,6 @@
 /** Connects the links to other servers, and this server's presence among them, to the other parts of a node. */
 
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import { ROUTING_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import type { LinkManager } from '../../mesh/link/link-manager.js'
 import { STRANDED } from '../../mesh/membership/core/start-kind.js'
 import { Joining } from '../../mesh/membership/joining.js'
@@ -87,7 +86,7 @@ export function buildPresence(core: NodeCore, opened: OpenParts): Presence {
     publicKey: opened.keyPair.publicKey,
     address: () => core.links.listenAddress,
     // A backend and the swarm offer a link to every server, and have no addresses by which to choose among them.
-    hub: isPlain && config.protocolVersion >= ROUTING_PROTOCOL_VERSION ? config.hub : undefined,
+    hub: isPlain ? config.hub : undefined,
     secretGeneration: () => opened.ring.generation,
     settings: summarizeSettings(config),
     isNewReplica: core.start.isNewReplica,

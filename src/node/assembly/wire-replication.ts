@@ -3,12 +3,12 @@ import { lostWritesPatienceMs } from '../../base/model/timings.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
-import { ROUTING_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { numberIn } from '../../mesh/membership/core/retiring.js'
 import { skipsAdmission } from '../../mesh/membership/joining.js'
 import { MeshView, releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../mesh/membership/startup-check.js'
 import { WriterIdentity } from '../../mesh/membership/writer-identity.js'
+import { guardStart } from '../lifecycle/older-servers.js'
 import type { NodeCore } from '../node-core.js'
 import { firstPeers } from './create-backend.js'
 import { createGossip } from './create-gossip.js'
@@ -61,7 +61,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
       ...core.view.formerWrites.takeAwaited(partition),
       ...unheardFirstPeers(core),
     ],
-    takesRouted: (server) => (core.directory.get(server)?.protocolVersion ?? 0) >= ROUTING_PROTOCOL_VERSION,
+    hasMemberCell: (server) => core.directory.get(server) !== undefined,
     members: {
       memberCount: () => core.directory.members().size,
       isLasting: (server) => core.view.isLasting(server),
@@ -143,6 +143,7 @@ function incarnationChanged(core: NodeCore, { replica, starts }: Incarnation, be
 export function buildStartupCheck(core: NodeCore): StartupCheck {
   const { config, durableState, environment } = core
   const others = () => core.view.others([...firstPeers(config), ...core.swarm.firstPeers()])
+  const isHeldByOlder = guardStart(core)
   return new StartupCheck({
     partitions: durableState.partitions.byName,
     scheduler: environment.scheduler,
@@ -162,7 +163,8 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
     isStranded: core.start.isStranded && config.recoverRaft === undefined,
     isNonVoter: config.role === 'member',
     isRefused: () => core.readiness.standing === 'refused',
-    mayBeReady: () => core.readiness.crowdedOut === undefined && !core.standingReport.mayStand,
+    mayBeReady: () =>
+      core.readiness.crowdedOut === undefined && !core.standingReport.mayStand && !isHeldByOlder(),
     onVerified: () => {
       core.writerIdentity.verified()
       core.presence.verified()

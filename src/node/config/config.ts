@@ -69,8 +69,6 @@ export interface MeshNodeOptions {
    * go through, and the backup names them.
    */
   readonly holdAllWrites?: boolean
-  /** The highest protocol version that this server offers. Default 6; below that it neither routes nor forms tiers. */
-  readonly protocolVersion?: number
   /** A mesh with more members than this forms two tiers, hubs and edges. Give all servers the same value. Default 16. */
   readonly tiersAbove?: number
   /** Whether this server becomes a hub in a mesh with tiers: by seniority ('auto', the default), first, or never. */

@@ -7,7 +7,6 @@ import type { Backend } from '../../base/ports/backend.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { urlForMessage } from '../../base/util/secret-text.js'
 import { type ConflictResolver, lowerIdResolver } from '../../items/withdrawals/core/resolver.js'
-import { MAX_PROTOCOL_VERSION, MIN_PROTOCOL_VERSION } from '../../mesh/link/hello.js'
 import { MAX_LINKS } from '../../mesh/link/link-manager-options.js'
 import { DEFAULT_TIERS_ABOVE, HUB_WISHES } from '../../mesh/overlay/core/ranking.js'
 import { BACKEND_OPTIONS, isBackend } from './backend-settings.js'
@@ -246,18 +245,6 @@ export const NODE_OPTIONS = {
     inFile: true,
     meaning:
       'true to refuse synchronous writes outside sessions while a backup holds the mesh; otherwise they go through, and the backup names them',
-  },
-  protocolVersion: {
-    schema: v.pipe(
-      v.number(),
-      v.integer(),
-      v.minValue(MIN_PROTOCOL_VERSION),
-      v.maxValue(MAX_PROTOCOL_VERSION),
-    ),
-    default: MAX_PROTOCOL_VERSION,
-    inFile: true,
-    meaning:
-      'the highest protocol version that this server offers; below 6 it neither routes nor forms tiers',
   },
   tiersAbove: {
     schema: v.pipe(v.number(), v.integer(), v.minValue(2), v.maxValue(MAX_LINKS)),

@@ -22,7 +22,7 @@ const REMEDIES: Readonly<Record<LastingReason, string>> = {
   'wrong-secret':
     'Give the server that differs the mesh.key of the others, and restart it. If the address belongs to another mesh, remove it from `peers`.',
   'wrong-cluster': 'Correct `cluster_id` on the server that differs, or remove the address from `peers`.',
-  'unsupported-version': 'Upgrade the older server.',
+  'unsupported-version': 'Upgrade the older server, and remove `protocol_version` from its settings.',
   'name-in-use':
     'Stop the second process of that name. If the server has lost its key, run `silo-mesh release <its name>`.',
   retired: 'Restart the retired server, which then begins as a new one.',

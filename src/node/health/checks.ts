@@ -4,6 +4,7 @@ import { describeSpan } from '../../base/util/span.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
+import { describeOlder } from '../lifecycle/older-servers.js'
 import { AWAITS_MAJORITY } from '../lifecycle/standing-report.js'
 import {
   comingRetirement,
@@ -138,6 +139,13 @@ export const CHECKS = {
     const { voters, writers } = lostMajorities(facts)
     for (const refusal of refusalsOf(facts)) {
       if (refusal.reason === 'name-in-use' && nameRefused !== undefined) continue
+      // The check `versions` names these.
+      const refused = refusal.member?.serverId ?? refusal.serverId
+      if (
+        refusal.reason === 'unsupported-version' &&
+        facts.olderServers?.some(({ serverId }) => serverId === refused)
+      )
+        continue
       const { message, remedy } = describeRefusal(refusal)
       yield (voters || writers || refusal.reason === 'other-restore' ? failure : warning)(message, remedy)
     }
@@ -287,7 +295,7 @@ export const CHECKS = {
       const message = `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`
       const remedy =
         status === 'alive'
-          ? 'It runs, but version 0.1.0 needs a direct link for rights: upgrade it and the servers in between.'
+          ? 'It runs, but no link or route leads to it. Check the links of the servers in between.'
           : `The rights return with ${serverId}${isDisposable ? ', or pass to another server once the mesh has retired it' : ''}.`
       yield about(serverId, warning(message, remedy))
     }
@@ -425,7 +433,15 @@ export const CHECKS = {
     }
   },
 
-  *versions({ servers }) {
+  *versions({ olderServers = [], servers }) {
+    for (const older of olderServers)
+      yield about(
+        `older ${older.serverId}`,
+        failure(
+          describeOlder(older),
+          `Upgrade ${older.serverId}, or stop it. Its items are kept, but no upgraded server finishes its start meanwhile.`,
+        ),
+      )
     const versions = [...new Set(servers.map(({ version }) => version))].sort()
     const users = (version: string) => names(servers.filter((server) => server.version === version))
     if (versions.length > 1)

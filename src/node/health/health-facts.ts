@@ -7,6 +7,7 @@ import type { SaveBacklog } from '../../saves/writing/save-schedule.js'
 import type { SettingSkew } from '../config/mesh-settings.js'
 import type { UnfinishedJournal } from '../lifecycle/former-journals.js'
 import type { WorldFile } from '../lifecycle/lost-worlds.js'
+import type { OlderServer } from '../lifecycle/older-servers.js'
 import type { MemberStatus } from '../status/member-status.js'
 import type { NodeStatus, RaftView } from '../status/status.js'
 import type { Lag } from '../status/write-history.js'
@@ -47,6 +48,7 @@ export interface HealthFacts {
   /** See `PeerProcesses.unwatchable`. */
   readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]
+  readonly olderServers?: readonly OlderServer[]
   /** See `NodeSwarm.blockedByNat`. */
   readonly blockedByNat?: readonly string[]
   readonly settingSkews: readonly SettingSkew[]

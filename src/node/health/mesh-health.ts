@@ -51,10 +51,9 @@ export interface MeshFinding extends Finding {
 export interface Report {
   readonly serverId: string
   readonly findings: readonly Finding[]
-  /** Undefined from a server of an earlier version. */
+  /** Undefined if that part of the answer cannot be read. */
   readonly sessions?: SaveActivity | undefined
   readonly uncheckedStores?: readonly string[] | undefined
-  /** Undefined from a server before 0.7.0. */
   readonly protections?: Protections | undefined
 }
 

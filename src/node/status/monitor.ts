@@ -3,6 +3,7 @@ import { findSettingSkews } from '../config/mesh-settings.js'
 import { diskFactsOf } from '../health/disk-checks.js'
 import type { HealthFacts, PeerFacts } from '../health/health-facts.js'
 import { type WorldFile, worldFiles } from '../lifecycle/lost-worlds.js'
+import { olderServersOf } from '../lifecycle/older-servers.js'
 import type { NodeCore } from '../node-core.js'
 import { type Census, takeCensus } from './census.js'
 import { type MemberStatus, membersOf } from './member-status.js'
@@ -83,6 +84,7 @@ export class Monitor {
       unfinishedJournals: core.returned.unfinishedJournals(),
       unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
+      olderServers: olderServersOf(core),
       blockedByNat: core.swarm.blockedByNat(core.links.links.values()),
       settingSkews: findSettingSkews(core.directory.members()),
       locked: this.census?.locked ?? new Map(),

@@ -27,7 +27,7 @@ function hello(serverId: string, changes: Partial<Hello> = {}): Hello {
     serverId,
     replicaId: `${serverId}@01`,
     instanceId: Buffer.alloc(16, serverId).toString('hex'),
-    features: ['deflate', 'from-the-future'],
+    features: ['large-envelopes', 'from-the-future'],
     listenAddress: 'ws://127.0.0.1:7001',
     ...changes,
   }
@@ -81,9 +81,9 @@ t.test('two servers of one mesh get to know each other', async (t) => {
       ['initiator', 'ready'],
     ],
   )
-  t.match(initiator.outcome, [{ do: 'up', version: 3, hello: { serverId: 'b', listenAddress: '' } }])
+  t.match(initiator.outcome, [{ do: 'up', hello: { serverId: 'b', listenAddress: '' } }])
   t.match(acceptor.outcome, [
-    { do: 'up', version: 3, hello: { serverId: 'a', features: ['deflate', 'from-the-future'] } },
+    { do: 'up', hello: { serverId: 'a', features: ['large-envelopes', 'from-the-future'] } },
   ])
   t.same(initiator.exchange.receive(wire[1]!.message), [], 'over')
 })
@@ -155,6 +155,22 @@ t.test('every refusal has one reason, and both sides have it', async (t) => {
   }
   const names = cases[4]![2].outcome[0] as { serverId: string }
   t.equal(names.serverId, 'a', 'who was refused is known by its proven name')
+})
+
+t.test('a release before the previous one is refused by name, whichever side dials', async (t) => {
+  for (const role of ['initiator', 'acceptor'] as const) {
+    const old = side(role, hello('old', { features: ['deflate', 'buckets'] }))
+    const current = side(role === 'initiator' ? 'acceptor' : 'initiator', hello('new'))
+    if (role === 'initiator') converse(old, current)
+    else converse(current, old)
+    const refusal = {
+      do: 'refused',
+      reason: 'unsupported-version',
+      detail: /^old runs a release before 0\.10\.0/,
+    }
+    t.match(current.outcome, [{ ...refusal, by: 'local', serverId: 'old' }])
+    t.match(old.outcome, [{ ...refusal, by: 'remote', serverId: 'new' }])
+  }
 })
 
 t.test('a proof is worth nothing anywhere else', async (t) => {

@@ -3,7 +3,7 @@ import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { ConfigError, type RefusalReason } from '../../../src/base/model/errors.js'
 import type { Environment } from '../../../src/base/ports/environment.js'
 import { backoffMs } from '../../../src/mesh/link/dialler.js'
-import { encodeHelloMessage, MAX_PROTOCOL_VERSION } from '../../../src/mesh/link/hello.js'
+import { encodeHelloMessage } from '../../../src/mesh/link/hello.js'
 import type { InboundMessage, Link, LinkDownReason, LinkHandler } from '../../../src/mesh/link/link.js'
 import { LinkManager, MAX_GREETINGS } from '../../../src/mesh/link/link-manager.js'
 import {
@@ -105,9 +105,8 @@ t.test('two servers link once, whichever dials, and know each other', async (t) 
     replicaId: 'b@1',
     instanceId: b.manager.instanceId,
     listenAddress: address(b),
-    protocolVersion: MAX_PROTOCOL_VERSION,
   })
-  t.same([...b.links.get('a')!.remote.features], ['deflate', 'mine'])
+  t.same([...b.links.get('a')!.remote.features], ['deflate', 'large-envelopes', 'mine'])
   t.notOk(a.links.get('b')!.initiator)
   a.links.get('b')!.sendControl(encodeMessage([8, 'from a']))
   b.links.get('a')!.sendBulk(encodeMessage([8, 'from b']))

@@ -50,7 +50,6 @@ class End {
         features: new Set(),
         listenAddress: '',
         publicKey: channel.remotePublicKey,
-        protocolVersion: 1,
         remoteAddress: 'memory',
       },
       environment: world.environment(),

@@ -131,15 +131,6 @@ t.test('the leader can be removed while it runs, but not half of the voters', as
   )
 })
 
-t.test('a server of the protocol version before works along, and holds rotations back', async (t) => {
-  const mesh = new LoggedMesh(t)
-  const [a] = await mesh.three()
-  const old = await mesh.start('old', { protocolVersion: 4 })
-  await mesh.passUntil(old.storage('vault').deposit('minecraft:dirt', 1).reached('STRONG'))
-  for (const node of [a, old])
-    await t.rejects(node.keys.rotate(), { code: 'TRUST_CHANGE_REFUSED', message: /upgrade old first/ })
-})
-
 /** The secret rotates at `d`, which has no member cell of `b` and `c` yet. These vote, and have not bound their keys. */
 async function withUnknownVoters(mesh: LoggedMesh) {
   const a = await mesh.start('a', { found: 'without-asking' })

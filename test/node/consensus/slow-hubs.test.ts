@@ -106,10 +106,3 @@ t.test("an edge's locks do not wait with routed messages behind a hub's backlog"
   for (const node of [edge, ...core]) delay(mesh, node, MessageType.routed, 60_000)
   t.equal(await mesh.passUntil(edge.locks.executeAtomic('guild', () => 'done')), 'done')
 })
-
-t.test('an edge routes its proposals past hubs that would drop what they cannot pass on', async (t) => {
-  const { edge, mesh } = await meshWithEdge(t)
-  for (const peer of peersOf(edge)) peer.routesRaft = false
-  delay(mesh, edge, MessageType.raft, 60_000)
-  t.equal(await mesh.passUntil(edge.locks.executeAtomic('guild', () => 'done')), 'done')
-})

@@ -172,25 +172,6 @@ t.test('the last lasting host of a world cannot leave it to disposable servers',
   await t.rejects(mesh.passUntil(keeper.worlds.drop('arena')), { code: 'CONFLICT' })
 })
 
-t.test('nothing is retired while a member does not know the option', async (t) => {
-  const { keeper, mesh } = await network(t)
-  const match = await mesh.ready('match', DISPOSABLE)
-  for (const { directory } of [coreOf(keeper), coreOf(match)])
-    directory.announced('old', {
-      ...directory.get('keeper')!,
-      replica: 'old@1',
-      version: '0.5.0',
-      keeper: undefined,
-    })
-  t.match(
-    JSON.stringify(await mesh.passUntil(answerDoctor(coreOf(match), false))),
-    /version of old does not know/,
-  )
-  mesh.crash('match')
-  await mesh.pass(60_000)
-  t.strictSame(membersOf(keeper), ['keeper', 'match', 'old'])
-})
-
 t.test('a disposable server never votes, and its directory stays disposable', async (t) => {
   const { keeper, mesh } = await network(t)
   await mesh.ready('first', DISPOSABLE)

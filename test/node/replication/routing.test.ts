@@ -101,23 +101,6 @@ t.test('a signed envelope that is larger than a frame crosses a relay', async (t
   t.ok(last.storage('vault').tryWithdraw('diamond', 4))
 })
 
-t.test('such an envelope is kept from a server whose process it would end', async (t) => {
-  const { mesh, first, last, nodes } = await lineOf(t, 'abc')
-  first.storage('vault').deposit('diamond', 10)
-  await mesh.pass(1_000)
-  coreOf(nodes[1]!).gossip.replicator.peers.get('a')!.takesLargeEnvelopes = false
-  askInBulk(last, first)
-  await mesh.pass(500)
-  t.ok(first.storage('vault').tryWithdraw('diamond', 10))
-})
-
-t.test('nothing is routed to a server of protocol version 5, which still gets all writes', async (t) => {
-  const { mesh, first, last } = await lineOf(t, 'abc', (name) => (name === 'c' ? { protocolVersion: 5 } : {}))
-  await mesh.passUntil(last.storage('vault').deposit('diamond', 10).reached('STRONG'))
-  const taking = first.storage('vault').withdraw('diamond', 3, { mode: 'backed' })
-  await t.rejects(mesh.passUntil(taking), { code: 'INSUFFICIENT_RIGHTS' })
-})
-
 const NEEDS_EVERY_SERVER: Record<string, (node: MeshNode) => Promise<unknown>> = {
   'a read': (node) => node.storage('vault').read('diamond', { level: 'STRONG', timeoutMs: 15_000 }),
   'a write': (node) => node.storage('vault').deposit('diamond', 1).reached('STRONG', { timeoutMs: 15_000 }),

@@ -145,18 +145,6 @@ t.test('the option hub chooses and excludes hubs', async (t) => {
   t.same(namesOf(inTier(nodes, 'core')), ['s0', 's1', 's2', 's9'])
 })
 
-t.test('tiers begin only when every member can take part', async (t) => {
-  let protocolVersion = 5
-  const { mesh, nodes, start } = await meshOf(t, (number) => (number === 2 ? { protocolVersion } : {}), 7)
-  t.equal(inTier(nodes, 'flat').length, 7)
-  await mesh.passUntil(nodes[2]!.stop())
-  protocolVersion = 6
-  nodes[2] = await start(2)
-  await mesh.pass(12_000)
-  t.equal(inTier(nodes, 'flat').length, 0)
-  await requireWorking(t, mesh, nodes, 'diamond')
-})
-
 t.test('servers for which the mesh has no link left are not ready, and say why', async (t) => {
   const { mesh, nodes } = await meshOf(t, () => ({ tiersAbove: 16 }), 3)
   const limitLinks = (maxLinks: number) => {

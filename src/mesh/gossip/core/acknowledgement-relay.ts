@@ -91,15 +91,8 @@ export class AcknowledgementRelay {
 
   private send(hop: Peer, batch: readonly Holding[]): void {
     this.batches.delete(hop)
-    if (hop.routes) {
-      const rows = batch.map((row) => [row.holder, row.partition, row.replica, row.number, row.hopsLeft - 1])
-      hop.link.sendControl(encodeMessage([MessageType.holdings, rows]))
-      return
-    }
-    for (const { holder: server, number: sequence, partition, replica } of batch) {
-      const partitions = [{ partition, rows: [{ replica, sequence }] }]
-      hop.link.sendControl(encodeMessage(acknowledgeToTuple({ server, partitions })))
-    }
+    const rows = batch.map((row) => [row.holder, row.partition, row.replica, row.number, row.hopsLeft - 1])
+    hop.link.sendControl(encodeMessage([MessageType.holdings, rows]))
   }
 }
 

@@ -19,7 +19,7 @@ import {
   type RowFormat,
 } from './messages.js'
 
-/** The hello feature of a server that exchanges digests by buckets, and compares checksums by their hash. */
+/** The hello feature of a server that exchanges digests by buckets, and compares checksums by their hash. 0.10.0 looks for it. */
 export const BUCKETS_FEATURE = 'buckets'
 
 /** The three steps of an exchange, after the last of which the digest itself follows. */

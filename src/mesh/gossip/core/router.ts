@@ -8,7 +8,7 @@ import {
 } from '../../../base/codec/expect.js'
 import { MessageType } from '../../../base/codec/message-type.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import { MAX_MESSAGE_BYTES, MAX_PARTED_BYTES, type WireTuple } from '../../../base/codec/wire-value.js'
+import { MAX_PARTED_BYTES, type WireTuple } from '../../../base/codec/wire-value.js'
 import { MAX_SERVER_ID_LENGTH } from '../../../base/model/identity.js'
 import type { Membership } from './membership.js'
 import type { Contact, Peer, PeerLink } from './peer.js'
@@ -19,8 +19,6 @@ export const MAX_HOPS = 32
 /** The messages and bytes that leave for one server in one turn. Further ones are dropped, as any routed one may be. */
 export const MAX_ROUTED_MESSAGES = 4_096
 export const MAX_ROUTED_BYTES = 5 * 1024 * 1024
-/** The feature of a server that handles an envelope above `MAX_MESSAGE_BYTES`. Such an envelope would end the process of any other. */
-export const LARGE_ENVELOPES_FEATURE = 'large-envelopes'
 /** A larger envelope uses the bulk queue, so that a relay's control queue cannot overflow on behalf of others. */
 export const MAX_CONTROL_BYTES = 32 * 1024
 const SIGNATURE_BYTES = 64
@@ -42,8 +40,8 @@ export interface RouterPorts extends Pick<Signatures, 'sign' | 'verify'> {
   readonly membership: Membership
   /** The hub that feeds this server, which is an edge's route to everybody. */
   feeder(): string | undefined
-  /** Whether the server's member cell says that it understands routed messages. */
-  takesRouted(server: string): boolean
+  /** Without a server's member cell, the signatures of its answers could not be checked. */
+  hasMemberCell(server: string): boolean
   isSilent(server: string): boolean
   soon(task: () => void): void
   deliver(sender: Contact, tuple: WireTuple): void
@@ -87,7 +85,7 @@ export class Router {
   /** The way over other servers to one whose link is missing or silent; undefined if none is needed or known. */
   routedLinkTo(server: string): PeerLink | undefined {
     const hop = this.nextHop(server)
-    return hop && hop.server !== server && this.ports.takesRouted(server)
+    return hop && hop.server !== server && this.ports.hasMemberCell(server)
       ? this.routedLink(server)
       : undefined
   }
@@ -137,7 +135,7 @@ export class Router {
     const { feeder, membership, peers, serverId } = this.ports
     if (server === serverId || !membership.isHeard(server)) return undefined
     const usable = (peer: Peer | undefined) =>
-      peer?.routes && !peer.isObserver && peer.server !== server && !this.ports.isSilent(peer.server)
+      peer && !peer.isObserver && peer.server !== server && !this.ports.isSilent(peer.server)
         ? peer
         : undefined
     const heardVia = usable(peers.get(membership.viaOf(server) ?? ''))
@@ -175,9 +173,8 @@ export class Router {
 
   private pass(to: string, envelope: WireTuple, source: Peer | undefined): void {
     const hop = this.nextHop(to)
-    if (!hop?.routes || hop === source) return
+    if (!hop || hop === source) return
     const bytes = encodeMessage(envelope, MAX_PARTED_BYTES)
-    if (bytes.length > MAX_MESSAGE_BYTES && !hop.takesLargeEnvelopes) return
     if (bytes.length > MAX_CONTROL_BYTES) hop.link.sendBulk(bytes)
     else hop.link.sendControl(bytes)
   }

@@ -115,10 +115,7 @@ export class SignedSums {
       if (row.carriers.size < MAX_CARRIERS) row.carriers.add(peer.server)
       // Expect a signature only if the writer is alive and a server relayed the cells, since backends store no
       // signatures.
-      const isOwed =
-        peers.get(peer.server) === peer &&
-        peers.get(writer)?.signsSums !== false &&
-        aliveAs(writer) === delta.replica
+      const isOwed = peers.get(peer.server) === peer && aliveAs(writer) === delta.replica
       if (isOwed && delta.to > (row.latest?.number ?? 0)) row.unsigned ??= { number: delta.to, ticks: 0 }
     }
     this.compare(row)
@@ -159,7 +156,7 @@ export class SignedSums {
     let bytes: Uint8Array | undefined
     for (const peer of this.ports.peers.values()) {
       if (peer === source || peer.server === writer || !peer.hosts(sum.partition)) continue
-      if (!peer.signsSums || (!isOwn && peer.linked.has(writer))) continue
+      if (!isOwn && peer.linked.has(writer)) continue
       if (this.tier !== 'flat' && !isOwn && !this.relaysTo(peer, source, writer)) continue
       bytes ??= encodeSignedSum(sum)
       peer.link.sendControl(bytes)

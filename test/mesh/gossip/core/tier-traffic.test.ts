@@ -25,7 +25,7 @@ function recorded(server: string) {
     sendControl: (bytes: Uint8Array) => void sent.push(decodeTuple(bytes)),
     sendBulk: () => true,
   }
-  return { peer: Object.assign(new Peer(server, link), { routes: true, hasGreeted: true }), sent }
+  return { peer: Object.assign(new Peer(server, link), { hasGreeted: true }), sent }
 }
 
 function timers() {
