@@ -44,7 +44,6 @@ const FOR_ASSEMBLY = new Set([
 /** The first that fits decides. */
 const CATEGORIES = [
   [/^src\/testing\//, undefined],
-  [/^src\/node\/deprecated|^src\/base\/model\/program-errors/, 'Deprecated'],
   [/^src\/base\/model\/[\w-]*errors/, 'Errors'],
   [/^src\/base\/ports\//, 'Ports'],
   [/^src\/(items|state)\/|^src\/base\/model\/(items|consistency)/, 'Items'],

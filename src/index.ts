@@ -498,17 +498,3 @@ export type {
   Timer,
 } from './base/ports/environment.js'
 export type { Probe, ProbeEventName, ProbeEvents } from './base/ports/probe.js'
-
-// Deprecated names of earlier releases
-
-export {
-  ControlProtocolError,
-  type DeprecatedNodeMethods,
-  GapError,
-  ItemDouble,
-  NoNodeError,
-  type PublishOptions,
-  RefusedError,
-  UnknownMethodError,
-  UsageError,
-} from './node/deprecated.js'

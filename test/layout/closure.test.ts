@@ -129,21 +129,7 @@ t.test('every type that a public signature mentions can be imported, and has a d
   const program = ts.createProgram(entries, options)
   t.same(missingTypes(program, entries, join(ROOT, 'dist/src')), [])
   t.same(undocumented(program, entries), [], 'every exported name has a docstring')
-  t.same(deprecatedByInheritance(program, entries[0]!), [], 'editors show nothing current as deprecated')
 })
-
-/** The members of exported classes that lack the tag `@deprecated`, and for which an editor takes it from a base class. */
-function deprecatedByInheritance(program: ts.Program, entry: string): string[] {
-  const checker = program.getTypeChecker()
-  return checker
-    .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(entry)!)!)
-    .map((symbol) => (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol))
-    .filter(({ flags }) => flags & ts.SymbolFlags.Class)
-    .flatMap((type) => checker.getPropertiesOfType(checker.getDeclaredTypeOfSymbol(type)))
-    .filter((member) => member.getJsDocTags(checker).some(({ name }) => name === 'deprecated'))
-    .filter(({ declarations }) => !declarations!.some(ts.getJSDocDeprecatedTag))
-    .map(({ name }) => name)
-}
 
 t.test('the check itself can see', async (t) => {
   const files: Record<string, string> = {

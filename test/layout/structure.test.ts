@@ -338,7 +338,7 @@ t.test('the core of a node is reached only through the narrow interfaces of node
       .map(({ path }) => path)
       .filter((path) => !/^(simulation|node\/access)\//.test(path))
       .sort()
-  t.same(importersOf('node/internals.ts'), ['node/deprecated.ts', 'node/inspect.ts', 'node/mesh-node.ts'])
+  t.same(importersOf('node/internals.ts'), ['node/inspect.ts', 'node/mesh-node.ts'])
   t.same(importersOf('node/inspect.ts'), [])
   t.same(
     importersOf('node/node-core.ts').filter((path) => !/^node\/(?!rollback|provider)/.test(path)),

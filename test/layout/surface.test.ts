@@ -118,7 +118,6 @@ function errorsTable(): string {
     '## Errors of the command line',
     '',
     `Only the \`silo-mesh\` program reports these errors, of which only ${retryableCodes(programErrors())} is retryable.`,
-    'Importing their classes from the library is deprecated. So is `GapError` (`DELTA_GAP`), which nothing raises.',
     '',
     ...rowsOf(programErrors()),
     '',

@@ -1,4 +1,4 @@
-/** Errors of the `silo-mesh` program. They are defined here because the library exports them too. */
+/** Errors of the `silo-mesh` program. Several of its layers raise them, and the library exports none. */
 import { SiloMeshError } from './errors.js'
 
 /** No running server answers for that data directory. */

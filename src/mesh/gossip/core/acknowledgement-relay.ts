@@ -4,7 +4,7 @@ import { MessageType } from '../../../base/codec/message-type.js'
 import type { WireTuple } from '../../../base/codec/wire-value.js'
 import { MAX_SERVER_ID_LENGTH, type ReplicaId, serverOfReplica } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
-import { acknowledgeToTuple, expectReplica } from './messages.js'
+import { expectReplica } from './messages.js'
 import type { Peer } from './peer.js'
 import { MAX_HOPS } from './router.js'
 
