@@ -68,7 +68,7 @@ export const GATE: readonly Part[] = [
   {
     name: 'released',
     needs: ['java', 'mysql'],
-    steps: [tests('surface and data of the releases', 1200, 'test/released/released.test.ts')],
+    steps: [tests('the data of every release', 1200, 'test/released/released.test.ts')],
   },
   JAVA,
   {

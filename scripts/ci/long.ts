@@ -78,7 +78,7 @@ export function longRun(seed: number): readonly Part[] {
       steps: [
         [
           tests('the oldest and newest drivers', 1800, 'test/package/drivers.test.ts'),
-          tests('surface, programs and servers of every release', 1800, 'test/released/programs.test.ts'),
+          tests('mixed meshes with the latest release', 1800, 'test/released/mixed.test.ts'),
         ],
       ],
     },

@@ -1,41 +1,86 @@
 import java.net.URI;
 import java.nio.file.Path;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import silomesh.Inventory;
 import silomesh.InventorySession;
 import silomesh.Item;
 import silomesh.Scope;
 import silomesh.SiloMeshClient;
 
 /**
- * A plugin written against a0ff3de7. Without a stamp it saves a player who is owed gold, makes one more move, and dies.
+ * A plugin for every client since 0.3.0. Without a stamp it saves a player who is owed gold, makes one more move, and dies.
  * With that stamp it logs the player in again.
  */
-final class StampedPlayer {
+final class StampedPlayer implements Inventory {
     private static final Item GOLD = Item.of("minecraft:gold");
+    private static final ExecutorService GAME = Executors.newSingleThreadExecutor();
     private static SiloMeshClient mesh;
+    private volatile long gold;
+    private volatile long size = Long.MAX_VALUE;
+    private volatile String stamp;
 
     public static void main(String[] words) throws Exception {
-        mesh = new SiloMeshClient(URI.create(words[0]), Path.of(words[1]), "test", ClientTest.GAME);
-        await(mesh.connect());
-        String stamp = words.length > 2 ? words[2] : null;
-        Pocket pocket = new Pocket(stamp == null ? Map.of() : Map.of(GOLD.text(), 4L));
-        InventorySession session = InventorySession.open(mesh, Scope.player("steve"), stamp, pocket);
-        await(session.ready());
-        if (stamp == null) {
-            var taken = session.storage("vault").take(GOLD, 10);
-            pocket.size = 4;
-            await(taken);
-            System.out.println(pocket.stamp);
-            await(session.storage("vault").insert(GOLD, 3));
+        mesh = new SiloMeshClient(URI.create(words[0]), Path.of(words[1]), "test", GAME);
+        await(mesh::connect);
+        String saved = words.length > 2 ? words[2] : null;
+        StampedPlayer player = new StampedPlayer();
+        player.gold = saved == null ? 0 : 4;
+        InventorySession session = GAME.submit(() -> InventorySession.open(mesh, Scope.player("steve"), saved, player)).get();
+        await(session::ready);
+        if (saved == null) {
+            await(() -> {
+                var taken = session.storage("vault").take(GOLD, 10);
+                player.size = 4;
+                return taken;
+            });
+            System.out.println(player.stamp);
+            await(() -> session.storage("vault").insert(GOLD, 3));
         } else {
-            System.out.println(pocket.count(GOLD));
+            System.out.println(player.gold);
         }
         Runtime.getRuntime().halt(0);
     }
 
-    private static <T> T await(CompletableFuture<T> future) throws Exception {
-        mesh.flush();
-        return ClientTest.GAME.await(future, ClientTest.PATIENCE);
+    private static <T> T await(Supplier<CompletableFuture<T>> call) throws Exception {
+        CompletableFuture<T> result = GAME.submit(call::get).get();
+        GAME.execute(mesh::flush);
+        return result.get(45, TimeUnit.SECONDS);
+    }
+
+    @Override
+    public long count(Item item) {
+        return gold;
+    }
+
+    @Override
+    public long extract(Item item, long most) {
+        gold -= most;
+        return most;
+    }
+
+    @Override
+    public long insert(Item item, long most) {
+        long added = Math.min(most, spaceFor(item));
+        gold += added;
+        return added;
+    }
+
+    @Override
+    public long spaceFor(Item item) {
+        return Math.max(0, size - gold);
+    }
+
+    @Override
+    public void keep(String next) {
+        stamp = next;
+    }
+
+    @Override
+    public CompletableFuture<?> save() {
+        return CompletableFuture.completedFuture(null);
     }
 }

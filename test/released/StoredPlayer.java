@@ -16,7 +16,7 @@ import silomesh.SiloMeshClient;
 import silomesh.StoredInventory;
 
 /**
- * A plugin written against d6dca699, whose player is saved in a folder. It logs the player in and prints the gold. With a
+ * A plugin for every client since 0.4.0, whose player is saved in a folder. It logs the player in and prints the gold. With a
  * fourth argument it then inserts 4 that are saved and 30 that are not, and dies.
  */
 final class StoredPlayer implements StoredInventory, SaveStore {
@@ -36,7 +36,7 @@ final class StoredPlayer implements StoredInventory, SaveStore {
         StoredPlayer player = new StoredPlayer(Path.of(words[2]));
         Scope steve = Scope.player("steve");
         InventorySession session = GAME.submit(() -> InventorySession.builder(mesh, steve)
-                .takeOverAfter(Duration.ofSeconds(2)).refuseOutdated().load(player, player)).get();
+                .takeOverAfter(Duration.ofSeconds(2)).load(player, player)).get();
         await(session::ready);
         if (words.length > 3) {
             await(() -> session.storage("vault").insert(GOLD, 4));

@@ -15,7 +15,7 @@ const POSTGRES = process.env.SILO_TEST_POSTGRES ?? 'postgres://postgres@127.0.0.
 const NATS = process.env.SILO_TEST_NATS ?? 'nats://127.0.0.1:4222'
 const prefix = `silo_released_${process.pid}`
 
-interface Service {
+export interface Service {
   readonly backend: BackendSettings & { readonly url: string }
   readonly skip: string | false
   /** Removes everything under the prefix. */
@@ -47,8 +47,14 @@ export const SERVICES: readonly Service[] = [
   },
 ]
 
-/** Reads what a release left in a backend, and then shares that backend with a server of the release. */
-export async function checkBackend(t: Test, service: Service, release: Build, today: Build): Promise<void> {
+/** Reads what a release left in a backend, and then shares that backend with a server of `sharer`. */
+export async function checkBackend(
+  t: Test,
+  service: Service,
+  release: Build,
+  today: Build,
+  sharer = today,
+): Promise<void> {
   const { backend } = service
   const servers = new Servers(t)
   try {
@@ -64,7 +70,7 @@ export async function checkBackend(t: Test, service: Service, release: Build, to
     })
     await checkContents(t, newcomer, contents)
 
-    const lobby = await servers.start(release, 'lobby', { backend })
+    const lobby = await servers.start(sharer, 'lobby', { backend })
     const mine = await servers.start(today, 'mine', { backend })
     await Promise.all([lobby.ready, mine.ready])
     await until(() => [lobby, mine, newcomer].every((node) => node.status().links === 2), {
@@ -79,7 +85,7 @@ export async function checkBackend(t: Test, service: Service, release: Build, to
   }
 }
 
-/** A distant server asks both busy ones for help. That of the release drops the question, and reads what the other appends. */
+/** A distant server gets its strong writes with the help of a busy one, of which there is one of each version. */
 export async function checkForwarding(
   t: Test,
   service: Service,

@@ -81,6 +81,10 @@ export function checkBackupOfRelease(t: Test, release: Build, today: Build): Pro
   return backUpAndRestore(t, { hub: release, mine: release, command: today }, today)
 }
 
+export function checkBackupByRelease(t: Test, release: Build, today: Build): Promise<void> {
+  return backUpAndRestore(t, { hub: today, mine: release, command: release }, today)
+}
+
 export function checkMixedHold(t: Test, release: Build, today: Build): Promise<void> {
   return backUpAndRestore(t, { hub: today, mine: release, command: today }, today)
 }

@@ -24,6 +24,15 @@ const DIAMOND = 'minecraft:diamond'
 const MOTD = Uint8Array.of(0, 255, 128)
 const LARGE_BOOK = `minecraft:written_book{pages:["${'é世 ink '.repeat(2_000)}"]}`
 
+/** The first release has these methods directly on the node. */
+export function ungrouped(node: MeshNode) {
+  return node as unknown as {
+    executeAtomic: MeshNode['locks']['executeAtomic']
+    ledger: MeshNode['ledger']['entries']
+    setState: MeshNode['state']['set']
+  }
+}
+
 function open(node: MeshNode, { storage, world }: Stock) {
   return node.storage(storage, world === undefined ? {} : { world })
 }
@@ -56,9 +65,9 @@ export async function writeContents(release: Build, lobby: MeshNode, mine: MeshN
   lobby.storage('quarry').deposit('minecraft:iron_ore', 40)
   stocks.push({ storage: 'bank', item: 'minecraft:iron_ore', quantity: 40n })
 
-  const locks = isUngrouped ? mine : mine.locks
+  const locks = isUngrouped ? ungrouped(mine) : mine.locks
   const fencingToken = await locks.executeAtomic('auction', (lock) => lock.fencingToken, PATIENT)
-  if (isUngrouped) mine.setState('motd', MOTD)
+  if (isUngrouped) ungrouped(mine).setState('motd', MOTD)
   else mine.state.set('motd', MOTD)
 
   await until(() => [lobby, mine].every((node) => holds(node, stocks)), {

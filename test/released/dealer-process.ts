@@ -7,7 +7,7 @@ import { Servers } from './servers.js'
 const [folder, directory, moment] = process.argv.slice(2) as [string, string, string]
 const servers = new Servers({ teardown: () => undefined }, directory)
 const parties = await meet(
-  await servers.startGame({ folder }, 'hub', { ...HUB, saves: join(directory, 'saves') }),
+  await servers.startGame({ folder, defaults: '0.8' }, 'hub', { ...HUB, saves: join(directory, 'saves') }),
 )
 
 const { rename } = fs.promises

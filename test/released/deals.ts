@@ -3,7 +3,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
 import { until } from '../until.js'
-import { coinsAfter, HUB, MARKET, type Market, meet } from './market.js'
+import { coinsAfter, HUB, MARKET, meet } from './market.js'
 import type { Place } from './places.js'
 import { type Build, run } from './releases.js'
 import { PATIENT, Servers } from './servers.js'
@@ -71,54 +71,49 @@ export async function checkSeal(t: Test, release: Build, today: Build): Promise<
   t.same((await meet(await start(today, copy))).coins(), coinsAfter(1))
 }
 
-/** A keeper of the release holds the only lines of today's deals, and a plan says that the release's own deals have none. */
+/** The release writes no lines for deals, so a plan that reaches across one of them needs consent. */
+export async function checkDealsWithoutLines(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const options = { ...HUB, saves: join(servers.directory, 'saves') }
+  const old = await servers.startGame(release, 'hub', options)
+  await (await old.logIn('ann')).session.close()
+  const first = await until(async () => (await old.players.earlier('ann'))[0])
+  await (await meet(old)).deal()
+  await servers.stop()
+
+  const hub = await servers.startGame(today, 'hub', options)
+  await (await hub.logIn('ann')).session.close()
+  t.match(await hub.node.players.planRestore('ann', { to: first.id, saves: hub.saves, ...PATIENT }), {
+    dealsUncovered: [/on server hub have no lines/],
+    needsConsent: true,
+  })
+}
+
+/** A keeper of the release holds the only lines of today's deals, and a restore on today's server counts them. */
 export async function checkKeptDeals(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   const saves = join(servers.directory, 'saves')
   const old = await servers.startGame(release, 'hub', { ...HUB, keeper: true, saves })
-  const options = {
-    ...MARKET,
-    defaults: '0.9' as const,
-    role: 'member' as const,
-    keeper: false,
-    saves,
-    peers: [old.node.address],
-  }
+  const options = { ...MARKET, role: 'member' as const, keeper: false, saves, peers: [old.node.address] }
   const desk = await servers.startGame(today, 'desk', options)
   const match = await servers.startGame(today, 'match', options)
   await (await match.logIn('ann')).session.close()
   const first = await until(async () => (await desk.players.earlier('ann'))[0])
-  await match.node.storage('vault').deposit('game:coin', 7).durable
   const parties = await meet(match)
   for (let deals = 0; deals < 3; deals++) await parties.deal()
-  const newest = async ({ node }: Market) =>
-    (await node.ledger.search({ item: 'game:coin', limit: 1, ...PATIENT })).entries
-  t.match(await newest(old), [{ amount: 7n }], 'the release gets no deal from a server that it asks')
-
   await match.node.stop({ depart: true })
   await until(async () => (await desk.node.ledger.search()).servers.some(({ state }) => state === 'gone'))
-  t.match(await newest(desk), [{ amount: 7n }], 'nor does a search without deals from its copies')
-  t.match((await old.node.ledger.sums(PATIENT)).sums, [{ net: 7n }])
-  const plan = () => desk.node.players.planRestore('ann', { to: first!.id, saves: desk.saves, ...PATIENT })
-  t.match(await plan(), {
+  t.match(await desk.node.players.planRestore('ann', { to: first.id, saves: desk.saves, ...PATIENT }), {
     changes: [],
     deals: [{ amount: -30n, partners: ['player:bób', 'world:overworld/0,0'] }],
     dealsUncovered: [],
-  })
-
-  await (await meet(old)).deal()
-  await (await desk.logIn('ann')).session.close()
-  t.match(await plan(), {
-    changes: [{ amount: 10n }],
-    dealsUncovered: [/on server hub have no lines/],
-    needsConsent: true,
   })
 }
 
 /** The lines of the release's deals keep a restore from doubling them, both in a server's own ledger and in a keeper's copies. */
 export async function checkDealLines(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
-  const shared = { defaults: '0.9', saves: join(servers.directory, 'saves') } as const
+  const shared = { saves: join(servers.directory, 'saves') }
   const ofHub = { ...HUB, ...shared, keeper: true }
   const old = await servers.startGame(release, 'hub', ofHub)
   const ofMatch = { ...MARKET, ...shared, role: 'member' as const, keeper: false, peers: [old.node.address] }

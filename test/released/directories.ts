@@ -5,7 +5,7 @@ import type { Test } from 'tap'
 import { collect } from '../../src/cli/commands/common.js'
 import type { LedgerEntry, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
-import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
+import { checkContents, checkGoesOn, checkListing, ungrouped, writeContents } from './contents.js'
 import type { Build } from './releases.js'
 import { LOOPBACK, listenAgain, Servers } from './servers.js'
 
@@ -21,7 +21,7 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   await oldMine.stop()
 
   const setFiller = (value?: Uint8Array) =>
-    isUngrouped ? oldLobby.setState('filler', value) : oldLobby.state.set('filler', value)
+    isUngrouped ? ungrouped(oldLobby).setState('filler', value) : oldLobby.state.set('filler', value)
   while (!readdirSync(join(servers.directory, 'lobby')).some((name) => name.endsWith('.snap')))
     await setFiller(randomBytes(60_000)).durable
   setFiller(undefined)
@@ -30,7 +30,7 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   let lines: LedgerEntry[] = []
   await until(
     async () => {
-      lines = await collect(isUngrouped ? oldLobby.ledger() : oldLobby.ledger.entries())
+      lines = await collect(isUngrouped ? ungrouped(oldLobby).ledger() : oldLobby.ledger.entries())
       return lines.some((line) => line.type !== 'gap' && line.by === 'last')
     },
     { what: 'the ledger has the last line' },

@@ -1,8 +1,8 @@
-/** The game's own tables and files, as a program of the release uses them. Today's build runs the same program. */
+/** The game's own tables and files, as a release has left them, and beside a server of the latest one. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import type { Anchor, MeshNode, RegistryDelegate, SavedState, StateCodec } from '../../src/index.js'
+import type { Anchor, MeshNode, RegistryDelegate, StateCodec } from '../../src/index.js'
 import { until } from '../until.js'
 import type { Build } from './releases.js'
 import { anchorAt, LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
@@ -123,10 +123,10 @@ export async function checkOwnFields(t: Test, release: Build, today: Build): Pro
   }
 }
 
-/** Today's journal marks a copy that has never been current, in a field of record 68 that the release does not know. */
+/** The release marks a copy that has never been current, in a third field of record 68. Both builds open that journal in turn. */
 export async function checkMarkedJournal(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
-  const node = await servers.start(today, 'lobby', FOUNDER)
+  const node = await servers.start(release, 'lobby', FOUNDER)
   await anchorAt(node, 'first', 0)
   await servers.stop()
   const files = readdirSync(servers.directory, { recursive: true, withFileTypes: true }).filter((each) =>
@@ -136,7 +136,7 @@ export async function checkMarkedJournal(t: Test, release: Build, today: Build):
   t.ok(/83184483(..){3,80}?f5/.test(bytes), 'the journal has a marked record')
 
   const storages = ['first']
-  for (const build of [release, today]) {
+  for (const build of [today, release]) {
     const again = await servers.start(build, 'lobby', FOUNDER)
     storages.push((await anchorAt(again, `of-${storages.length}`, storages.length)).storage)
     const table = anchorTable(false)
@@ -252,38 +252,4 @@ export async function checkMixedState(t: Test, release: Build, today: Build): Pr
   await expect('cde')
   await oldLetters.save('de')
   await expect('de')
-}
-
-/** The game's `load` throws while its row does not exist, which 0.8.0 took for a missing file, as it did a timeout. */
-export async function checkThrowingLoad(t: Test, release: Build, today: Build): Promise<void> {
-  class NoRow extends Error {}
-  for (const build of [release, today]) {
-    const { provider } = await new Servers(t).start(build, 'lobby', FOUNDER)
-    let row: SavedState<string> | undefined
-    let withoutRow = (): undefined => {
-      throw new NoRow('the query found no row')
-    }
-    const letters = new build.library.SyncAwarePersistence({
-      provider,
-      serverId: 'lobby',
-      key: 'letters',
-      codec: LETTERS,
-      resolver: { resolve: (local) => local },
-      local: {
-        load: async () => row ?? withoutRow(),
-        async save(saved) {
-          row = saved
-        },
-      },
-    })
-    await letters.load()
-    if (build === today) {
-      const error: unknown = await letters.save('a').catch((thrown: unknown) => thrown)
-      t.type(error, NoRow)
-      t.match(String(error), /found no row.*local\.load\(\).*return undefined/)
-      withoutRow = () => undefined
-    }
-    await letters.save('a')
-    t.equal(row?.state, 'a', build.name)
-  }
 }

@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { silo as siloHere } from '../cli/harness.js'
 import { until } from '../until.js'
 import { type Build, importFrom } from './releases.js'
 import { LOOPBACK, listenAgain, PATIENT, Servers } from './servers.js'
@@ -66,7 +65,7 @@ export async function checkOpenRetirement(t: Test, release: Build, today: Build)
   t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
 }
 
-/** Today's server passes a stopped member and names an heir of the release, which waits for that member before it ends the retirement. */
+/** A server of the release retires a lost one without today's stopped member, whose standing report counts. */
 export async function checkStandingReport(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   const old = await servers.start(release, 'hub', FOUNDER)
@@ -79,14 +78,12 @@ export async function checkStandingReport(t: Test, release: Build, today: Build)
   await weekend.stop()
   await lost.stop()
   await retireLost(old)
-  await until(() => first.status().retiring[0]?.phase, { is: 'taken' })
+  await takeAll(first, 110)
 
   const back = await servers.start(today, 'weekend', standing)
   await back.ready
-  await until(() => old.status().retiring, { is: [] })
-  await takeAll(back, 110)
-  await until(() => old.storage('vault').quantity(DIAMOND), { is: 0n })
-  t.equal(back.storage('vault').quantity(DIAMOND), 0n)
+  for (const node of [old, back]) await until(() => node.storage('vault').quantity(DIAMOND), { is: 0n })
+  t.equal((await old.audit.mesh(PATIENT)).outcome, 'balanced')
 }
 
 /** A member of the release has stopped with a standing report, so the upgraded mesh takes a lost server's items over without it. */
@@ -133,17 +130,4 @@ export async function checkBackup(t: Test, release: Build, today: Build): Promis
   const hub = await servers.start(today, 'hub', { listen: LOOPBACK })
   await takeAll(hub, 11)
   t.equal(hub.storage('vault').quantity(DIAMOND), 0n)
-}
-
-/** A backup with saves goes on without a server of the release, names it, and still gets its writes. */
-export async function checkMissedByHold(t: Test, release: Build, today: Build): Promise<void> {
-  const servers = new Servers(t)
-  const hub = await servers.start(today, 'hub', FOUNDER)
-  await depositor(servers, release, hub, 'old', 10)
-  await (await importFrom<typeof import('../../src/admin.js')>(today.folder, 'admin.js')).serveAdmin(hub)
-  const [backup, dataDir] = [join(servers.directory, 'backup'), join(servers.directory, 'hub')]
-  t.match(await siloHere(['backup', 'create', backup, '--saves-command', 'true', '--data-dir', dataDir]), {
-    exitCode: 1,
-    stdout: /10 items in 1 storages\nNOT consistent.*\n {2}old runs a version before 0\.6\.0/,
-  })
 }

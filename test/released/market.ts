@@ -11,7 +11,7 @@ const PURSE = {
   session: PATIENT,
 }
 export const MARKET = { player: PURSE, chunk: PURSE } satisfies GameOptions<Purse, Purse>
-export const HUB = { ...MARKET, defaults: '0.8', found: true, listen: LOOPBACK } as const
+export const HUB = { ...MARKET, found: true, listen: LOOPBACK } as const
 
 export async function meet(game: Market) {
   const [buyer, seller, stall] = [

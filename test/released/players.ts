@@ -6,7 +6,7 @@ import { PATIENT } from './servers.js'
 export function logIn(
   { library }: Build,
   node: MeshNode,
-  stores: SaveStores,
+  stores: Pick<SaveStores, 'of'>,
   player: string,
   items: ItemCounts,
   options: object = {},

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import type { MeshNode } from '../../src/index.js'
+import type { MeshNode, SaveStores } from '../../src/index.js'
 import type { RollbackRequest } from '../../src/node/rollback/rollbacks.js'
 import { Bag, type Items } from '../saves/carrier.js'
 import { until } from '../until.js'
@@ -8,6 +8,14 @@ import { type Build, importFrom } from './releases.js'
 import { PATIENT, Servers } from './servers.js'
 
 const DIAMOND = 'minecraft:diamond'
+
+/** A release keeps the save in a file of its own, from which today's build carries it over into a folder. */
+function storeOfSteve({ directory }: Servers, { library, name }: Build): ReturnType<SaveStores['of']> {
+  const from = library.saveFile(join(directory, 'steve.json'))
+  return name === 'today'
+    ? library.folderSaves(join(directory, 'players')).of('steve', { from })
+    : (from as never)
+}
 
 /** A debt in a save of the release is still owed, and is paid once. */
 export async function checkDebts(t: Test, release: Build, today: Build): Promise<void> {
@@ -19,7 +27,7 @@ export async function checkDebts(t: Test, release: Build, today: Build): Promise
     const session = await node.saves.open<Items>(
       { player: 'steve' },
       {
-        ...build.library.saveFile(join(servers.directory, 'steve.json')),
+        ...storeOfSteve(servers, build),
         ...PATIENT,
         inventory: visit.bag,
         apply: (saved) => Object.assign(visit.bag.items, saved),
@@ -88,7 +96,7 @@ export async function checkHeldLogout(t: Test, release: Build, today: Build): Pr
   const logIn = async (build: Build) => {
     const node = await servers.start(build, 'hub', { found: true })
     await node.ready
-    const file = build.library.saveFile(join(servers.directory, 'steve.json'))
+    const file = storeOfSteve(servers, build)
     const write: typeof file.write = (...call) => {
       if (!store.isDown) return file.write(...call)
       store.refused++

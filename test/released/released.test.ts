@@ -1,34 +1,45 @@
-/**
- * Today's build has the surface of the latest release, and opens the data of every release. `programs.test.ts` runs their
- * programs and mixed meshes.
- */
+/** Today's build opens the data of every release. `mixed.test.ts` runs it in one mesh with the latest. */
 import '../without-async-hooks.js'
 import t from 'tap'
+import { withoutMariaServer } from '../backends/sql/private-mariadb.js'
 import { checkBackend, SERVICES } from './backends.js'
 import { checkBackupWithSaves } from './backups.js'
-import { checkDealLines, checkDeals, checkSeal, checkUnfinishedCut } from './deals.js'
+import { checkDealLines, checkDeals, checkDealsWithoutLines, checkSeal, checkUnfinishedCut } from './deals.js'
 import { checkDirectories } from './directories.js'
-import { checkPack, checkStack } from './dormant.js'
+import { checkDormancy, checkPack, checkStack } from './dormant.js'
+import {
+  checkRemovedKeys,
+  checkSavesWithoutDefaults,
+  checkSavesWithoutJournal,
+  checkSaveWithoutInventory,
+} from './former-ways.js'
 import { checkBackupOfStores, checkGame } from './game.js'
-import { checkAdoptedTable, checkStateFile, checkTable } from './game-files.js'
+import {
+  checkAdoptedTable,
+  checkMarkedJournal,
+  checkOwnFields,
+  checkStateFile,
+  checkTable,
+} from './game-files.js'
 import { checkVersionedSaves } from './game-versions.js'
 import { checkEarlierSaves, checkKeptLines } from './history.js'
 import { checkJavaSave, checkStamp } from './java.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
+import { checkChosenDatabase } from './mysql-urls.js'
 import { PLACES } from './places.js'
 import { checkDebts, checkHeldLogout, checkRollback } from './records.js'
-import { buildReleases, LATEST, today } from './releases.js'
+import { buildReleases, today, VERSIONS } from './releases.js'
 import { checkStoredSaves, STORE_KINDS } from './stored-saves.js'
-import { checkSurface, surfaceOf } from './surface.js'
 
-const [{ releases, remove }, current] = await Promise.all([buildReleases(), today()])
+const [{ releases, remove }, current] = await Promise.all([buildReleases(VERSIONS), today()])
 
-// Each release has passed this test, so the latest has the names of all earlier ones.
-t.test("today's surface contains that of the latest release", async (t) =>
-  checkSurface(t, releases[LATEST], await surfaceOf(current)),
-)
+const [of08, of09] = [
+  { ...releases['0.8.0'], defaults: '0.8' },
+  { ...releases['0.9.0'], defaults: '0.9' },
+] as const
 
 // These run one at a time, because they are bound by this thread, and a stop has only 15 seconds to write its pack.
+t.test('a large directory of 0.2.0 falls asleep', (t) => checkDormancy(t, releases['0.2.0'], current))
 t.test('a pack of 0.3.0 opens whole', (t) => checkPack(t, releases['0.3.0'], current))
 t.test('a pack of 0.4.0 opens whole', (t) => checkPack(t, releases['0.4.0'], current))
 t.test('a stack of packs of 0.5.0 opens whole', (t) => checkStack(t, releases['0.5.0'], current))
@@ -38,13 +49,14 @@ t.test('data', async (t) => {
   // These checks mostly wait for their servers.
   t.jobs = 3
   t.test('a stamp of the Java client of 0.3.0 opens', (t) => checkStamp(t, releases['0.3.0'], current))
-  t.test('a save that the Java client of 0.4.0 has stored is reconciled', (t) =>
-    checkJavaSave(t, releases['0.4.0'], current),
-  )
+  for (const version of ['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)
+    t.test(`a save that the Java client of ${version} has stored is reconciled`, (t) =>
+      checkJavaSave(t, releases[version], current),
+    )
   for (const release of Object.values(releases).reverse())
     t.test(`the data directories of ${release.name} open whole`, (t) => checkDirectories(t, release, current))
   for (const service of SERVICES)
-    t.test(`${service.backend.type} as 0.1.0 wrote it is read and shared`, { skip: service.skip }, (t) =>
+    t.test(`${service.backend.type} as 0.1.0 wrote it is read`, { skip: service.skip }, (t) =>
       checkBackend(t, service, releases['0.1.0'], current),
     )
   for (const kind of STORE_KINDS)
@@ -79,17 +91,22 @@ t.test('data', async (t) => {
       checkBackupOfStores(t, place, releases['0.7.0'], current),
     )
     t.test(`the deals of 0.8.0 in ${place.name} open whole`, { skip: place.skip }, (t) =>
-      checkDeals(t, place, releases['0.8.0'], current),
+      checkDeals(t, place, of08, current),
     )
     t.test(`the saves of 0.9.0 in ${place.name} keep their game's version`, { skip: place.skip }, (t) =>
-      checkVersionedSaves(t, place, releases['0.9.0'], current),
+      checkVersionedSaves(t, place, of09, current),
+    )
+    t.test(
+      `the saves of 0.10.0 without its defaults in ${place.name} load whole`,
+      { skip: place.skip },
+      (t) => checkSavesWithoutDefaults(t, place, releases['0.10.0'], current),
     )
   }
   for (const moment of ['before', 'after'] as const)
     t.test(`a cut that 0.8.0 has left ${moment} its commit is all or nothing`, (t) =>
-      checkUnfinishedCut(t, moment, releases['0.8.0'], current),
+      checkUnfinishedCut(t, moment, of08, current),
     )
-  t.test('a seal of 0.8.0 tells a copy from its original', (t) => checkSeal(t, releases['0.8.0'], current))
+  t.test('a seal of 0.8.0 tells a copy from its original', (t) => checkSeal(t, of08, current))
   for (const kind of ['with', 'without'] as const)
     t.test(`a table of 0.8.0 ${kind} a revision gets the changes that it has missed`, (t) =>
       checkTable(t, kind, releases['0.8.0'], current),
@@ -97,11 +114,31 @@ t.test('data', async (t) => {
   t.test('a state file of 0.8.0 and its copy in the mesh open', (t) =>
     checkStateFile(t, releases['0.8.0'], current),
   )
-  t.test('the lines of the deals of 0.9.0 count in a restore', (t) =>
-    checkDealLines(t, releases['0.9.0'], current),
-  )
+  t.test('the lines of the deals of 0.9.0 count in a restore', (t) => checkDealLines(t, of09, current))
   t.test('a table that 0.9.0 has adopted stays adopted', (t) =>
     checkAdoptedTable(t, releases['0.9.0'], current),
+  )
+  t.test('the deals of 0.8.0 have no lines, and a restore says so', (t) =>
+    checkDealsWithoutLines(t, of08, current),
+  )
+  t.test('a game of 0.8.0 keeps the database that its MariaDB chooses', { skip: withoutMariaServer }, (t) =>
+    checkChosenDatabase(t, releases['0.8.0'], current),
+  )
+  t.test('rows with a version or a creator of their own are adopted as in 0.9.0', (t) =>
+    checkOwnFields(t, releases['0.9.0'], current),
+  )
+  t.test('the journal of a first start of 0.10.0 opens', (t) =>
+    checkMarkedJournal(t, releases['0.10.0'], current),
+  )
+  t.test('the saves that 0.10.0 has stored without its journal load whole', (t) =>
+    checkSavesWithoutJournal(t, releases['0.10.0'], current),
+  )
+  for (const kept of ['in a folder', 'by saveFile'] as const)
+    t.test(`a save without an inventory, which 0.10.0 has kept ${kept}, loads whole`, (t) =>
+      checkSaveWithoutInventory(t, kept, releases['0.10.0'], current),
+    )
+  t.test('a config.json of 0.10.0 with removed keys opens', (t) =>
+    checkRemovedKeys(t, releases['0.10.0'], current),
   )
   t.test('a save of 0.3.0 keeps its debts', (t) => checkDebts(t, releases['0.3.0'], current))
   t.test('a rollback of 0.3.0 stays recorded', (t) => checkRollback(t, releases['0.3.0'], current))

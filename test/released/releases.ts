@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type * as Library from '../../src/index.js'
+import type { OLDEST_PEER_VERSION } from '../../src/version.js'
 import { ROOT } from '../project.js'
 
-/** The commit of each release whose programs and data must keep working, oldest first. */
+/** The commit of each release whose data must keep opening, oldest first. */
 const RELEASES = {
   // This one also calls itself 0.1.0, but has its methods directly on the node, without groups such as `node.state`.
   '0.1.0-ungrouped': 'd6d64cb',
@@ -20,17 +21,21 @@ const RELEASES = {
   '0.7.0': '0241cd7a',
   '0.8.0': '0d578d10',
   '0.9.0': '8b4bd4ed',
+  '0.10.0': 'b6e36211',
 } as const
 
 type Version = keyof typeof RELEASES
-const VERSIONS = Object.keys(RELEASES) as readonly Version[]
-export const LATEST = VERSIONS.at(-1)!
+export const VERSIONS = Object.keys(RELEASES) as readonly Version[]
+/** The only release that shares a mesh with today's build. */
+export const LATEST = '0.10.0' satisfies Version & typeof OLDEST_PEER_VERSION
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {
   readonly name: Version | 'today'
   readonly folder: string
   readonly library: typeof Library
+  /** The option `defaults` with which the games of a release from 0.8.0 to 0.10.0 are started. */
+  readonly defaults?: '0.8' | '0.9' | '0.10'
 }
 
 const execute = promisify(execFile)
@@ -50,7 +55,7 @@ export async function run(
 }
 
 /** Compiles the given folders with today's compiler and settings. */
-export async function compile(folder: string, include: readonly string[], options: object): Promise<void> {
+async function compile(folder: string, include: readonly string[], options: object): Promise<void> {
   const typeRoots = [join(ROOT, 'node_modules/@types')]
   const compilerOptions = { rootDir: '.', outDir: 'dist', sourceMap: false, typeRoots, ...options }
   const config = { extends: join(ROOT, 'tsconfig.json'), include, compilerOptions }
@@ -58,11 +63,6 @@ export async function compile(folder: string, include: readonly string[], option
   const compiler = join(ROOT, 'node_modules/typescript-native/bin/tsc')
   // One thread and fewer garbage collections save over a third of the compiler's CPU time.
   await run(process.execPath, [compiler, '-p', '.', '--singleThreaded'], folder, { GOGC: '400' })
-}
-
-/** Adds the declarations to a release's build. */
-export function declare({ folder }: Build): Promise<void> {
-  return compile(folder, ['src'], { noCheck: true, emitDeclarationOnly: true })
 }
 
 export function importFrom<Module>(folder: string, path: string): Promise<Module> {
@@ -85,18 +85,20 @@ async function buildRelease(version: Version, scratch: string): Promise<Build> {
     })
   })
   await run('tar', ['-xf', archive], folder)
-  // Each file is translated by itself, which halves the time. Only the surface needs declarations.
+  // Each file is translated by itself, which halves the time.
   const options = { noCheck: true, declaration: false, noResolve: true, types: [] }
   await compile(folder, ['src', 'src/**/*.json'], options)
   return { name: version, folder, library: await importFrom(folder, 'index.js') }
 }
 
 /**
- * Builds every release in a temporary folder. Await `remove` within a test, because a busy disk can need over a minute for
+ * Builds these releases in a temporary folder. Await `remove` within a test, because a busy disk can need over a minute for
  * so many files, which is longer than the runner waits for an exit.
  */
-export async function buildReleases(): Promise<{
-  releases: Record<Version, Build>
+export async function buildReleases<Built extends Version>(
+  versions: readonly Built[],
+): Promise<{
+  releases: Record<Built, Build>
   remove(): Promise<void>
 }> {
   // Inside the project, the releases find its packages without a symbolic link. Node.js stops following those after a stat
@@ -106,7 +108,7 @@ export async function buildReleases(): Promise<{
   const whole = { recursive: true, force: true }
   process.once('exit', () => rmSync(scratch, whole))
   // On a busy machine, builds that ran together would push each other over their time limit.
-  const releases = {} as Record<Version, Build>
-  for (const version of VERSIONS) releases[version] = await buildRelease(version, scratch)
+  const releases = {} as Record<Built, Build>
+  for (const version of versions) releases[version] = await buildRelease(version, scratch)
   return { releases, remove: () => rm(scratch, whole) }
 }

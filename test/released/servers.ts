@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Test } from 'tap'
+import type { Given } from '../../src/admin/routes.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import type { GameServer, ServerOptions } from '../../src/server.js'
 import { type Build, importFrom, run } from './releases.js'
@@ -10,6 +11,18 @@ import { type Build, importFrom, run } from './releases.js'
 /** The limit of every wait. It only keeps a failure from hanging. */
 export const PATIENT = { timeoutMs: 45_000 }
 export const LOOPBACK = { host: '127.0.0.1', port: 0 }
+
+/** What the manual of 0.10.0 gives keepers and jars in place of `defaults: '0.10'`. */
+const SWITCHES_OF_DEFAULTS = {
+  namesakeStaysOut: true,
+  outlastDisk: true,
+  rationScarceItems: true,
+  rounds: true,
+  spareKeepers: true,
+}
+
+type Health = Given<'health'>
+type Diagnosis = Pick<Health, 'findings' | 'verdict'> & { advice: NonNullable<Health['advice']> }
 
 /** The servers of one test, of any build. A name keeps its data directory, so starting it again is an upgrade. */
 export class Servers {
@@ -26,20 +39,30 @@ export class Servers {
   }
 
   async start(build: Build, serverId: string, options: Partial<MeshNodeOptions> = {}): Promise<MeshNode> {
-    const node = await build.library.MeshNode.start({ ...this.#settingsOf(serverId), ...options })
+    const switches = build.defaults === '0.10' && SWITCHES_OF_DEFAULTS
+    const node = await build.library.MeshNode.start({
+      ...this.#settingsOf(serverId),
+      ...switches,
+      ...options,
+    })
     this.#started.push(node)
     return node
   }
 
   /** Calls `startServer` of a build, which leaves the variables, signals and exit of this process alone. */
   async startGame<Player, Chunk>(
-    { folder }: Pick<Build, 'folder'>,
+    { defaults, folder }: Pick<Build, 'defaults' | 'folder'>,
     serverId: string,
     options: ServerOptions<Player, Chunk>,
   ): Promise<GameServer<Player, Chunk>> {
     const { startServer } = await importFrom<typeof import('../../src/server.js')>(folder, 'server.js')
     const embedded = { logger: false, variables: {}, stopOnSignal: false, exit: () => {} } as const
-    const server = await startServer({ ...this.#settingsOf(serverId), ...embedded, ...options })
+    const server = await startServer({
+      ...this.#settingsOf(serverId),
+      ...embedded,
+      ...(defaults && { defaults }),
+      ...options,
+    })
     this.#started.push(server)
     await server.node.ready
     return server
@@ -52,6 +75,14 @@ export class Servers {
     const program = JSON.stringify(pathToFileURL(join(folder, 'dist/src/cli/main.js')))
     writeFileSync(launcher, `(await import(${program})).main()`)
     return run(process.execPath, [launcher, ...words], this.directory)
+  }
+
+  /** What `doctor` of a build finds on a served server. Its exit code is the verdict, so it is no failure here. */
+  async doctor(build: Build, serverId: string): Promise<Diagnosis> {
+    const output = await this.command(build, 'doctor', '--json', '-d', serverId).catch(({ message }: Error) =>
+      message.slice(message.indexOf('\n{')),
+    )
+    return JSON.parse(output)
   }
 
   /** Stops all servers, the founder last. */

@@ -81,7 +81,7 @@ export async function checkStoredSaves(
         ...storesOf(build).of('stéve'),
         ...PATIENT,
         takeOverAfterMs: 200,
-        refuseOutdated: true,
+        ...(build !== today && { refuseOutdated: true }),
         inventory: visit.bag,
         apply: (saved) => Object.assign(visit.bag.items, saved ?? { [DIAMOND]: 64 }),
         snapshot() {
