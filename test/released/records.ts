@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import type { MeshNode, SaveStores } from '../../src/index.js'
+import type { MeshNode, SaveStore, SaveStores } from '../../src/index.js'
 import type { RollbackRequest } from '../../src/node/rollback/rollbacks.js'
 import { Bag, type Items } from '../saves/carrier.js'
 import { until } from '../until.js'
@@ -96,8 +96,8 @@ export async function checkHeldLogout(t: Test, release: Build, today: Build): Pr
   const logIn = async (build: Build) => {
     const node = await servers.start(build, 'hub', { found: true })
     await node.ready
-    const file = storeOfSteve(servers, build)
-    const write: typeof file.write = (...call) => {
+    const file: SaveStore<Items> = storeOfSteve(servers, build)
+    const write: SaveStore<Items>['write'] = (...call) => {
       if (!store.isDown) return file.write(...call)
       store.refused++
       throw new build.library.SaveCallbackError('the store is down')
