@@ -1,13 +1,13 @@
 import type { Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
-import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
+import { TestMesh, type TestMeshOptions, type TestNodeOptions } from '../../src/testing.js'
 import { until } from '../until.js'
 
 export const LASTING_VOTERS = { heartbeatMs: 50, electionMs: 300, voterGraceMs: 60_000 }
 
 /** A mesh in virtual time, which stops with the test. */
-export function virtualMesh(t: Test): TestMesh {
-  const mesh = new TestMesh()
+export function virtualMesh(t: Test, options: TestMeshOptions = {}): TestMesh {
+  const mesh = new TestMesh(options)
   t.teardown(() => mesh.stop())
   return mesh
 }

@@ -64,7 +64,6 @@ export interface NodeHandOverOptions {
 export interface KeepersOptions extends WithdrawalDriversOptions {
   readonly isKeeper: boolean
   readonly preloadOnTake: boolean
-  readonly preloadHalf: boolean
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** Whether any other member is a keeper, reachable or not. */
   readonly areKnown: () => boolean
@@ -196,23 +195,31 @@ export class Keepers {
 
   /**
    * A player has inserted an item, or is about to take `taken` of it. With `preloadOnTake`, a take that lacks its rights preloads
-   * a storage that no other server seems to use. The take does not wait for the other items.
+   * a storage that no other server seems to use. The take does not wait for the other items. Only half of those come, because a
+   * crash locks them. The rest follows once the storage is being emptied, where each kind would otherwise cost a round trip.
    */
   played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
-    const { environment, logger, preloadHalf, preloadOnTake, withdrawals } = this.options
+    const { environment, logger, preloadOnTake, withdrawals } = this.options
     if (!preloadOnTake || !this.timer || this.options.shunsRights()) return
     const storage = partition.table.namespaceOf(entry)
-    const play = this.idleRightsOf(partition).played(storage, player, environment.clock.monotonicMs())
-    if (taken === 0 || play.stage !== 'begun' || storage.entries.size > PRELOADED_KINDS) return
-    if (this.preloadsOnTake === MAX_PRELOADS_ON_TAKE || !this.mayMoveRights(partition)) return
+    const nowMs = environment.clock.monotonicMs()
+    const play = this.idleRightsOf(partition).played(storage, player, nowMs)
+    if (taken === 0 || play.stage === 'shared' || play.isWhole || storage.entries.size > PRELOADED_KINDS)
+      return
     const { escrow } = withdrawals(partition)
     const held = addQuantities(escrow.spendable(entry), escrow.withheld.from(entry))
-    if (held >= taken || held >= escrow.withinReach(entry)) return
+    if (held >= taken) return
+    const withinReach = escrow.withinReach(entry)
+    if (held >= withinReach) return
+    const isEmptying = 2 * taken > withinReach && play.tookMost(entry, nowMs)
+    if (play.stage === 'preloaded' && !isEmptying) return
+    if (this.preloadsOnTake === MAX_PRELOADS_ON_TAKE || !this.mayMoveRights(partition)) return
     const keeper = this.soleKeeperOf(partition, storage)
     if (!keeper) return
     play.stage = 'preloaded'
+    play.isWhole = isEmptying
     this.preloadsOnTake += 1
-    const targets = preloadTargets(partition, storage, [keeper], (each) => preloadHalf && each !== entry)
+    const targets = preloadTargets(partition, storage, [keeper], (each) => !isEmptying && each !== entry)
     this.borrow(partition, targets, undefined)
       .finally(() => this.preloadsOnTake--)
       .catch((error) =>

@@ -23,7 +23,6 @@ export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, pres
     ...driverOptions(parts, presence),
     isKeeper: parts.config.keeper,
     preloadOnTake: parts.config.preloadOnTake,
-    preloadHalf: parts.config.preloadHalf,
     withdrawals: (partition) => drivers.of(partition),
     areKnown: () => parts.view.hasOtherKeepers(),
     hasOtherHosts: ({ name }) => parts.view.knownServers(name).length > 1,
