@@ -1,9 +1,14 @@
 import { log } from 'node:console'
 import { randomBytes } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { MeshNode, optionsFromVariables } from 'silo-mesh'
 
-// These let the example run without any variable. A real server sets SILO_MESH_SERVER_ID and SILO_MESH_SECRET_FILE.
-const defaults = { clusterId: 'skyblock', serverId: 'match-1', secret: randomBytes(32) }
+// These let the example run without any variable. A real server sets SILO_MESH_SERVER_ID, SILO_MESH_SECRET_FILE
+// and SILO_MESH_DATA_DIR.
+const dataDir = mkdtempSync(join(tmpdir(), 'match-'))
+const defaults = { clusterId: 'skyblock', serverId: 'match-1', secret: randomBytes(32), dataDir }
 
 const node = await MeshNode.start(optionsFromVariables(defaults))
 await node.ready
@@ -21,3 +26,4 @@ async function shutDown(): Promise<void> {
 
 // A server calls this from its handler of SIGTERM, or from the shutdown hook of its framework.
 await shutDown()
+rmSync(dataDir, { recursive: true })

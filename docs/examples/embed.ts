@@ -8,7 +8,12 @@ const common = { clusterId: 'skyblock', secret, listen: { host: '127.0.0.1', por
 
 // Each game server embeds one node. These two have no `dataDir`, so a restart forgets their state.
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
-await using mine = await MeshNode.start({ ...common, serverId: 'mine-1', peers: [lobby.address] })
+await using mine = await MeshNode.start({
+  ...common,
+  serverId: 'mine-1',
+  peers: [lobby.address],
+  durability: 'memory',
+})
 await mine.ready
 
 // A deposit is synchronous and local: it always succeeds, and every later read here sees it.

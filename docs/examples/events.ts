@@ -4,7 +4,12 @@ import { MeshNode, readStorageEvent, SeenEvents } from 'silo-mesh'
 
 const common = { clusterId: 'skyblock', secret: randomBytes(32), listen: { host: '127.0.0.1', port: 0 } }
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby', found: true, ephemeral: true })
-await using mine = await MeshNode.start({ ...common, serverId: 'mine', peers: [lobby.address] })
+await using mine = await MeshNode.start({
+  ...common,
+  serverId: 'mine',
+  peers: [lobby.address],
+  durability: 'memory',
+})
 await mine.ready
 
 // Follow what any server deposits into the vault or withdraws from it.

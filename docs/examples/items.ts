@@ -6,6 +6,7 @@ await using node = await MeshNode.start({
   clusterId: 'skyblock',
   serverId: 'lobby-1',
   secret: randomBytes(32),
+  durability: 'memory',
   itemScales: { 'shop:coins': 2 },
 })
 const vault = node.storage('vault')

@@ -9,7 +9,12 @@ const common = {
   itemScales: { 'shop:coins': 2 },
 }
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
-await using mine = await MeshNode.start({ ...common, serverId: 'mine-1', peers: [lobby.address] })
+await using mine = await MeshNode.start({
+  ...common,
+  serverId: 'mine-1',
+  peers: [lobby.address],
+  durability: 'memory',
+})
 await mine.ready
 
 const purse = lobby.storage('purse/ada')

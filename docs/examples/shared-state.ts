@@ -4,7 +4,12 @@ import { MeshNode } from 'silo-mesh'
 
 const common = { clusterId: 'skyblock', secret: randomBytes(32), listen: { host: '127.0.0.1', port: 0 } }
 await using first = await MeshNode.start({ ...common, serverId: 'first', found: true, ephemeral: true })
-await using second = await MeshNode.start({ ...common, serverId: 'second', peers: [first.address] })
+await using second = await MeshNode.start({
+  ...common,
+  serverId: 'second',
+  peers: [first.address],
+  durability: 'memory',
+})
 await second.ready
 
 // A published event reaches every server that connects within the retention time.

@@ -5,7 +5,12 @@ import { ConflictError, MeshNode } from 'silo-mesh'
 const common = { clusterId: 'skyblock', secret: randomBytes(32), listen: { host: '127.0.0.1', port: 0 } }
 // Exactly one server founds the Raft group, and the others are added to it automatically.
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
-await using mine = await MeshNode.start({ ...common, serverId: 'mine-1', peers: [lobby.address] })
+await using mine = await MeshNode.start({
+  ...common,
+  serverId: 'mine-1',
+  peers: [lobby.address],
+  durability: 'memory',
+})
 await mine.ready
 
 // An anchor exists everywhere or nowhere; one block position has one anchor.

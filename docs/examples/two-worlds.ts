@@ -16,6 +16,7 @@ await using north = await MeshNode.start({
   ...common,
   serverId: 'north',
   peers: [south.address],
+  durability: 'memory',
   worlds: ['nether'],
 })
 await north.ready

@@ -10,7 +10,12 @@ await using south = await MeshNode.start({
   ephemeral: true,
   worlds: ['nether'], // hosted from the start
 })
-await using north = await MeshNode.start({ ...common, serverId: 'north', peers: [south.address] })
+await using north = await MeshNode.start({
+  ...common,
+  serverId: 'north',
+  peers: [south.address],
+  durability: 'memory',
+})
 await north.ready
 
 // A storage of a world is only on the servers that host the world.

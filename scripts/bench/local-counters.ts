@@ -27,7 +27,12 @@ export type CountersChild = typeof handlers
 if (process.argv[1] === fileURLToPath(import.meta.url)) serveParent(handlers, async () => undefined)
 
 async function measure(): Promise<CountersResult> {
-  const node = await MeshNode.start({ clusterId: 'bench', serverId: 'counters', secret: new Uint8Array(32) })
+  const node = await MeshNode.start({
+    clusterId: 'bench',
+    serverId: 'counters',
+    secret: new Uint8Array(32),
+    durability: 'memory',
+  })
   const storage = node.storage('vault')
   const nodeMb = await residentMb()
   for (let first = 0; first < COUNTERS; first += TURN_DEPOSITS) {

@@ -21,6 +21,7 @@ export const search: Benchmark = {
       clusterId: 'bench',
       serverId: 'alone',
       secret: randomBytes(32),
+      durability: 'memory',
     })
     const storage = node.storage('vault')
     const rows = Array.from({ length: KINDS }, (_, number) => {

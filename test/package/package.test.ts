@@ -31,7 +31,7 @@ function install(t: Test, folder: string, ...given: string[]): boolean {
 const EMBED = `
 import { MeshNode } from 'silo-mesh'
 const secret = new Uint8Array(32)
-const node = await MeshNode.start({ clusterId: 'c', serverId: 's', secret })
+const node = await MeshNode.start({ clusterId: 'c', serverId: 's', secret, durability: 'memory' })
 const receipt = node.storage('vault').deposit('minecraft:dirt', 3)
 await receipt.durable
 console.log(String(node.storage('vault').quantity('minecraft:dirt')))

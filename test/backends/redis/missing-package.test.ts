@@ -14,6 +14,6 @@ t.test('without ioredis a server says what to install', async (t) => {
     started,
     new ConfigError('the Redis backend needs the package ioredis: npm install ioredis'),
   )
-  const alone = await MeshNode.start(options)
+  const alone = await MeshNode.start({ ...options, durability: 'memory' })
   await alone.stop()
 })
