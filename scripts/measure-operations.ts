@@ -54,7 +54,6 @@ const node = await MeshNode.start({
   serverId: 'a',
   secret: new Uint8Array(32),
   dataDir,
-  ledger: {},
 })
 try {
   const admin = await serveAdmin(node, { http: '127.0.0.1:0' })

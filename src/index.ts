@@ -12,7 +12,6 @@
  *   secretFile: './mesh.key',
  *   dataDir: './data',
  *   found: true, // on exactly one server; the others name it in `peers`
- *   ledger: {},
  * })
  *
  * const items = { diamond: 64 } // A new player keeps these, and a save replaces them.

@@ -22,7 +22,6 @@ const node = await MeshNode.start({
   listen: { host: '127.0.0.1', port: 0 },
   found: true, // On exactly one server. The others name it in `peers`.
   keeper: true,
-  ledger: {}, // Records who moved what.
 })
 // Awaiting this would keep the game from starting while its peers are down.
 node.ready.catch((error) => log('cannot join the mesh:', error.message))

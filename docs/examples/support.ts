@@ -20,7 +20,7 @@ interface OpenOptions {
 }
 
 await using mesh = new TestMesh()
-const node = await mesh.start('city', { ledger: {} })
+const node = await mesh.start('city')
 const players = memorySaves({ keepEarlier: {} })
 const chunks = memorySaves()
 const newHero = (): Hero => ({ level: 3, bag: { 'minecraft:gold_ingot': 100, 'minecraft:sword': 1 } })

@@ -1,7 +1,6 @@
 /** The game of `bench busy` on silo-mesh, as the recipes teach it. */
 import {
   type MeshNode,
-  type MeshNodeOptions,
   PLAYER_OPTIONS,
   type PreparedItem,
   plainInventory,
@@ -34,9 +33,6 @@ const PATIENT = { timeoutMs: 120_000 }
 /** Otherwise the keepers would spend the first row on copying the ledger's lines of the stock. */
 const STOCKING = { by: 'machine:stock' }
 const HOPPER_SLOTS = 5
-
-/** What `silo-mesh/server` adds to the defaults of a node. */
-export const SERVER_OPTIONS: Partial<MeshNodeOptions> = { ledger: {} }
 
 export class MeshContender implements Contender {
   private readonly server: string

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import pg from 'pg'
 import { MeshNode, type MeshNodeOptions, postgresSaves } from '../../src/index.js'
 import { BusyGame, type Contender, type Load, paceOf, type Size, stockOf } from './busy-game.js'
-import { MeshContender, SERVER_OPTIONS } from './busy-mesh.js'
+import { MeshContender } from './busy-mesh.js'
 import { PostgresContender } from './busy-postgres.js'
 import { serveParent } from './child.js'
 import { countCalls } from './databases.js'
@@ -41,7 +41,6 @@ const handlers = {
     node = await MeshNode.start({
       clusterId: 'bench',
       listen: { host: '127.0.0.1', port: 0 },
-      ...SERVER_OPTIONS,
       ...options,
     })
     await node.ready

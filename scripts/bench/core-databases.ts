@@ -54,7 +54,7 @@ export async function onDatabases(context: BenchmarkContext): Promise<Record<str
     await using opened = kind === 'postgres' ? await openPostgres(url, counter) : openMariadb(url, counter)
     const names = { clusterId: 'bench', serverId: 'alone', secret: randomBytes(32) }
     const dataDir = await workplace.directory('node')
-    await using node = await MeshNode.start({ ...names, dataDir, found: true, ledger: {} })
+    await using node = await MeshNode.start({ ...names, dataDir, found: true })
     const contenders = [withSessions(node, opened.saves), ...(opened.peer ? [opened.peer.logIn] : [])]
     const [ours, theirs] = await compare(contenders, counter, seconds * 1_000)
     report.line(opened.peer ? `${name}: sessions, against ${opened.peer.settings}` : `${name}: sessions`)

@@ -40,7 +40,7 @@ export const core: Benchmark = {
     for (const part of [moves, logins, windows, hoppers]) {
       const dataDir = await workplace.directory('node')
       const names = { clusterId: 'bench', serverId: 'alone', secret: randomBytes(32) }
-      await using node = await MeshNode.start({ ...names, dataDir, found: true, ledger: {} })
+      await using node = await MeshNode.start({ ...names, dataDir, found: true })
       const saves = folderSaves(await workplace.directory('saves'))
       const measured = Object.entries(await part({ node, saves, loadMs: seconds * 1_000 }))
       for (const [name, value] of measured) figures[name] = rounded(value, 1)

@@ -32,7 +32,7 @@ export const paced: Benchmark = {
       )
       const dataDir = await workplace.directory(serverId)
       const keeper = servers.length < keepers
-      peers.push(await server.ask('start', { serverId, secret, peers, dataDir, ledger: {}, keeper }))
+      peers.push(await server.ask('start', { serverId, secret, peers, dataDir, keeper }))
       servers.push(server)
     }
     const onAll = <Result>(ask: (server: Child<PacedServerChild>) => Promise<Result>) =>

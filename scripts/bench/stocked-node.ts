@@ -8,7 +8,7 @@ const STORAGES_A_FLUSH = 100
 export let node: MeshNode
 
 export async function start(
-  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers' | 'ledger' | 'keeper'>,
+  options: Pick<MeshNodeOptions, 'serverId' | 'secret' | 'dataDir' | 'peers' | 'keeper'>,
 ): Promise<string> {
   node = await MeshNode.start({ clusterId: 'bench', listen: { host: '127.0.0.1', port: 0 }, ...options })
   await node.ready

@@ -32,7 +32,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       disposable: true,
       retireAfterMs: options.disposables.retireAfterMs,
     }),
-    ...((options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) && { ledger: {} }),
+    ledger: options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload) ? {} : false,
     ...(['ageing', 'cheats', 'deals', 'factory'].includes(options.workload) && {
       logger: judgingLogger(run, server),
     }),

@@ -59,6 +59,8 @@ export async function offlineOptions(
     dataDir,
     secret: rotated?.first ?? random.bytes(32),
     runTransfers: false,
+    // The server's own limits are unknown here, and the default ones might delete its lines.
+    ledger: false,
     environment: {
       ...environment,
       network: { listen: (given) => network.listen(given), keyPair: (seed) => network.keyPair(seed), dial },

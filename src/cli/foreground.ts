@@ -46,7 +46,7 @@ export async function runInForeground(
   const { signal, release } = context.interruption(options.isSupervised ? SUPERVISED_STOP_MS : undefined)
   try {
     const nodeConfig = nodeOptions(dataDir, config)
-    if (nodeConfig.outlastDisk) context.queueStandardError?.(logger)
+    context.queueStandardError?.(logger)
     const node = await startNode(context, dataDir, {
       ...nodeConfig,
       environment: context.environment,

@@ -19,7 +19,6 @@ const RECOVERY_LOCK = 'silo-mesh:recovery'
 
 /** A run without the ledger would leave a gap in it. The game's limits are unknown here, so this one deletes no line. */
 const WITH_WHOLE_LEDGER: Partial<MeshNodeOptions> = {
-  batchContainers: true,
   ledger: {
     retentionMs: MAX_RETENTION_MS,
     maxBytes: Number.MAX_SAFE_INTEGER,

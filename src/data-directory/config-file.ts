@@ -19,6 +19,7 @@ import {
 } from '../node/config/config-keys.js'
 import { LEDGER_OPTIONS, NODE_OPTIONS } from '../node/config/node-options.js'
 import { describeIssue, snakeCase } from '../node/config/option-table.js'
+import { REMOVED_OPTIONS } from '../node/config/removed-options.js'
 import { replaceSources } from '../node/config/text-source.js'
 import { refuseSecrets } from './backend-flag.js'
 import { editConfigText, readConfigText } from './config-text.js'
@@ -47,6 +48,8 @@ export const FILE_OPTIONS = {
 } as const
 
 const schema = fileSchema({ ...FILE_OPTIONS, $schema: { schema: v.string(), inFile: true } })
+
+const REMOVED_KEYS = [...REMOVED_OPTIONS.keys()].map(snakeCase)
 
 /** `config.json` of a data directory. */
 export type FileConfig = FileOf<typeof FILE_OPTIONS>
@@ -103,7 +106,23 @@ export async function loadConfig(
       'Remove one of them',
       'The last one counts; remove the other',
     )
+  const removed = removedKeysIn(value)
+  if (removed.length > 0)
+    warn(
+      `${path}: these keys no longer exist and have no effect, so you can remove them: ${removed.join(', ')}`,
+    )
   return checkConfig(dataDir, value, lines)
+}
+
+function removedKeysIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return []
+  return REMOVED_KEYS.filter((key) => Object.hasOwn(value, key))
+}
+
+/** The file itself keeps them, because it may be read-only, or go back to a release that needs them. */
+function withoutRemovedKeys(value: unknown): unknown {
+  if (removedKeysIn(value).length === 0) return value
+  return Object.fromEntries(Object.entries(value as object).filter(([key]) => !REMOVED_KEYS.includes(key)))
 }
 
 /** Whether a server has run in the directory. */
@@ -123,7 +142,7 @@ export function checkConfig(
   value: unknown,
   lines?: ReadonlyMap<string, number>,
 ): FileConfig {
-  const result = v.safeParse(schema, value)
+  const result = v.safeParse(schema, withoutRemovedKeys(value))
   if (result.success) {
     nodeOptions(dataDir, result.output)
     return result.output
@@ -133,9 +152,8 @@ export function checkConfig(
   const issue = unknown ?? result.issues[0]
   const key = v.getDotPath(issue) ?? ''
   const line = lines?.has(key) ? ` (line ${lines.get(key)})` : ''
-  const known = Object.keys(CONFIG_KEYS)
-  const meant = unknown && closestName(key, known)
-  const hint = meant ? `Did you mean ${meant}?` : `The known keys: ${known.join(', ')}`
+  const meant = unknown && closestName(key, Object.keys(CONFIG_KEYS))
+  const hint = meant ? `Did you mean ${meant}?` : '`silo-mesh init --help` lists the keys'
   const problem = unknown ? `${key}: unknown key${line}. ${hint}` : describeIssue(issue, 'the whole') + line
   throw new ConfigError(`${configPath(dataDir)}: ${problem}`)
 }

@@ -97,7 +97,7 @@ export const caller = {
 export const machine = v.exactOptional(
   described(
     v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_MACHINE_LENGTH)),
-    'Names the machine that takes, uniquely within its session or scope. With ration_scarce_items it gets an even share of a scarce item, after all players.',
+    'Names the machine that takes, uniquely within its session or scope. It gets an even share of a scarce item, after all players.',
   ),
 )
 

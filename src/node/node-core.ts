@@ -201,9 +201,8 @@ export class NodeCore implements StorageHost {
       },
       hasGivenWay: () => this.links.hasGivenWay,
       yieldsToNamesake: () =>
-        this.backends.some(({ isGuest }) => isGuest) ||
-        (config.namesakeStaysOut && (this.start.hasNeverLoaded || durableState.isCopy)),
-      stayOut: config.namesakeStaysOut ? () => this.links.stayOut() : undefined,
+        this.backends.some(({ isGuest }) => isGuest) || this.start.hasNeverLoaded || durableState.isCopy,
+      stayOut: () => this.links.stayOut(),
       onRefused: (refuser) =>
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })

@@ -34,9 +34,7 @@ export interface SaveParts extends CheckpointParts {
   /** True with durability 'sync'. */
   readonly awaitsDisk: boolean
   readonly disk: DiskWatch
-  /** The option `outlastDisk`. */
-  readonly outlastsDisk: boolean
-  /** With that option, whether the journal holds all deposits and withdrawals that belong to no session. */
+  /** Whether the journal holds all deposits and withdrawals that belong to no session. */
   readonly hasUnscopedMovesDurably: () => boolean
   /** @throws InvalidArgumentError, DefinitionMissingError */
   readonly prepare: (item: string | ItemKey) => PreparedItem

@@ -4,7 +4,7 @@ import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
-import type { LedgerConfigOptions, MeshNodeOptions } from '../node/config/config.js'
+import type { MeshNodeOptions } from '../node/config/config.js'
 import { NODE_OPTIONS } from '../node/config/node-options.js'
 import { describeUnknown } from '../node/config/option-table.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
@@ -26,9 +26,7 @@ const ONLY_IN_CODE = [
 ]
 
 /** The options of a node, as a game server takes them. */
-export interface NodeSettings extends Partial<Omit<MeshNodeOptions, 'ledger' | 'logger'>> {
-  /** The limits of the ledger, or false for none. */
-  readonly ledger?: LedgerConfigOptions | false
+export interface NodeSettings extends Partial<Omit<MeshNodeOptions, 'logger'>> {
   /** A pino-compatible logger, or false for none. By default the server logs to standard error. */
   readonly logger?: Logger | false
 }
@@ -84,10 +82,10 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   options: GameOptions<Player, Chunk> & Rest,
 ) {
   checkDescription('player', options?.player)
-  const { chunk, keepEarlier, ledger = {}, player, ...rest } = options
+  const { chunk, keepEarlier, player, ...rest } = options
   if (chunk !== undefined) checkDescription('chunk', chunk)
   const game: GameOptions<Player, Chunk> = { player, chunk, keepEarlier }
-  return { game, rest: { ...rest, ...(ledger !== false && { ledger: ledger as LedgerConfigOptions }) } }
+  return { game, rest }
 }
 
 /** The kind of a server whose options name no kind and no role. A founder has to vote. */

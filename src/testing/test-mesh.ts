@@ -9,7 +9,7 @@ import { linkedSaves, type MemoryTable, memoryTable } from '../save-stores/memor
 import { type GameOptions, GameServer, type SaveObserver } from '../server/game-server.js'
 import { storesIn } from '../server/open-stores.js'
 import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
-import { kindFor, type NodeSettings, requireTakeOver, splitOptions } from '../server/settings.js'
+import { kindFor, requireTakeOver, splitOptions } from '../server/settings.js'
 import { DEFAULT_DISK_PROFILE, type DiskProfile, type StoredDisk } from '../virtual/disk/store.js'
 import type { Kernel } from '../virtual/kernel/kernel.js'
 import { Machine } from '../virtual/machine.js'
@@ -47,8 +47,7 @@ export type TestNodeOptions = Partial<Omit<MeshNodeOptions, 'serverId' | 'enviro
 /** Options of `TestMesh.startServer()`: the description of the game, and any options of its node. */
 export interface TestServerOptions<Player = unknown, Chunk = unknown>
   extends GameOptions<Player, Chunk>,
-    Omit<TestNodeOptions, 'ledger'>,
-    Pick<NodeSettings, 'ledger'> {}
+    TestNodeOptions {}
 
 interface TestServer {
   readonly number: number

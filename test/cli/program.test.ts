@@ -149,7 +149,7 @@ t.test('a config file is checked key by key', async (t) => {
   const good = { cluster_id: 'sky', server_id: 'one', secret_file: 'mesh.key' }
   t.strictSame(parseConfig('h', JSON.stringify(good)), good)
   const bad: [object, RegExp][] = [
-    [{ ...good, colour: 'red' }, /colour.*known keys.*server_id/],
+    [{ ...good, colour: 'red' }, /colour: unknown key \(line 1\)\. `silo-mesh init --help` lists the keys$/],
     [{ ...good, listen: { host: 'a', port: 1, tls: true } }, /listen\.tls/],
     [{ cluster_id: 'sky', server_id: 'one' }, /secret_file/],
     [{ ...good, sync_interval_ms: '1s' }, /sync_interval_ms/],

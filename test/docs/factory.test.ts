@@ -6,7 +6,6 @@ import { gameOf } from '../game-api/virtual-game.js'
 
 const KEPT = 3
 const ITEMS = ['factory:plate', 'factory:gear'] as const
-const OPTIONS = { rationScarceItems: true }
 
 interface CountedWorld extends World {
   made: number
@@ -80,8 +79,8 @@ class StandIn implements Engine {
 }
 
 async function twoFactories(mesh: TestMesh, layout: 'a node each' | 'one node') {
-  const first = await mesh.start('a', OPTIONS)
-  const second = layout === 'one node' ? first : await mesh.start('b', OPTIONS)
+  const first = await mesh.start('a')
+  const second = layout === 'one node' ? first : await mesh.start('b')
   await mesh.pass(5_000)
   const [north, south] = [
     new StandIn(mesh, 'north', ...ITEMS),
@@ -109,7 +108,7 @@ for (let kept = 0; kept < KEPT; kept++)
     await play(22)
     const names = north.files.map(({ name }) => name)
     mesh.crash('a', { losePower: true })
-    const node = await mesh.start('a', OPTIONS)
+    const node = await mesh.start('a')
     await mesh.pass(5_000)
     await north.start(node, names[kept])
     await mesh.pass(1_000)

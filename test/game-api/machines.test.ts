@@ -19,9 +19,9 @@ async function gameAt(mesh: TestMesh, node: MeshNode, world: string) {
   return { call, mesh, node, request, session }
 }
 
-async function network(mesh: TestMesh, rationScarceItems = true) {
+async function network(mesh: TestMesh) {
   const nodes: MeshNode[] = []
-  for (const id of ['mine', 'near', 'far']) nodes.push(await mesh.start(id, { rationScarceItems }))
+  for (const id of ['mine', 'near', 'far']) nodes.push(await mesh.start(id))
   await mesh.pass(5_000)
   const games: Game[] = []
   for (const [number, node] of nodes.entries()) games.push(await gameAt(mesh, node, `world_${number}`))
@@ -127,22 +127,18 @@ t.test('a machine behind a waiting take borrows nothing of the shares of others'
   })
 })
 
-for (const rationScarceItems of [true, false])
-  t.test(
-    `the machines of a request share a round trip, with rationScarceItems: ${rationScarceItems}`,
-    async (t) => {
-      await using mesh = new TestMesh({ roundTripMs: 100 })
-      const [mine, , { request, session }] = await network(mesh, rationScarceItems)
-      const kinds = Array.from({ length: 30 }, (_, number) => `part_${number}`)
-      for (const item of kinds) mine.node.storage('vault').deposit(item, 1_000)
-      await mesh.pass(2_000)
-      const takes = [...kinds, ...kinds].map((item, number) =>
-        move('take', item, 20, { machine: `press ${number}`, session, timeoutMs: 300 }),
-      )
-      const results = await mesh.passUntil(request(takes))
-      t.same(
-        results.map(({ amount }) => amount),
-        Array(60).fill('20'),
-      )
-    },
+t.test('the machines of a request share a round trip', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 100 })
+  const [mine, , { request, session }] = await network(mesh)
+  const kinds = Array.from({ length: 30 }, (_, number) => `part_${number}`)
+  for (const item of kinds) mine.node.storage('vault').deposit(item, 1_000)
+  await mesh.pass(2_000)
+  const takes = [...kinds, ...kinds].map((item, number) =>
+    move('take', item, 20, { machine: `press ${number}`, session, timeoutMs: 300 }),
   )
+  const results = await mesh.passUntil(request(takes))
+  t.same(
+    results.map(({ amount }) => amount),
+    Array(60).fill('20'),
+  )
+})

@@ -13,7 +13,7 @@ t.test(
   async (t) => {
     await using mesh = new TestMesh()
     await mesh.start('lobby')
-    const node = await mesh.start('mine', { outlastDisk: true })
+    const node = await mesh.start('mine')
     const metrics = new Metrics(new ServedNode(node))
     const lines = async (pattern: RegExp) =>
       (await metrics.render()).split('\n').filter((line) => !line.startsWith('#') && pattern.test(line))
@@ -55,7 +55,7 @@ for (const disk of ['well', 'slow'])
     async (t) => {
       await using mesh = new TestMesh()
       await mesh.start('lobby')
-      const node = await mesh.start('mine', { outlastDisk: true })
+      const node = await mesh.start('mine')
       const { health } = coreOf(node).disk
       await mesh.pass(5_000)
       const { begin, runner } = gameOf(mesh, node)

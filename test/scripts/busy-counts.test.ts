@@ -1,7 +1,7 @@
 /** A busy server's cost lies in the number of its hops, so this test holds those numbers for a small version of `bench busy`. */
 import t, { type Test } from 'tap'
 import { BusyGame, type Load, paceOf, type Size, TICK_MS, type Time } from '../../scripts/bench/busy-game.js'
-import { MeshContender, SERVER_OPTIONS } from '../../scripts/bench/busy-mesh.js'
+import { MeshContender } from '../../scripts/bench/busy-mesh.js'
 import { range } from '../../scripts/bench/core-game.js'
 import { memorySaves, type SaveStores } from '../../src/index.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
@@ -127,7 +127,7 @@ for (const [servers, rows] of Object.entries(ROWS_BY_SERVERS))
     })
     const contenders: MeshContender[] = []
     for (const [number, serverId] of size.servers.entries()) {
-      const node = await mesh.start(serverId, { ...SERVER_OPTIONS, keeper: number < KEEPERS })
+      const node = await mesh.start(serverId, { keeper: number < KEEPERS })
       await mesh.passUntil(node.ready)
       contenders.push(new MeshContender(node, saves, size, countCallbacks))
     }

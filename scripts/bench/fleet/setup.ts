@@ -2,7 +2,6 @@
 import type { MeshNode, MeshNodeOptions } from '../../../src/index.js'
 import { DEFAULT_TIERS_ABOVE } from '../../../src/mesh/overlay/core/ranking.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { SERVER_OPTIONS } from '../busy-mesh.js'
 import { range } from '../core-game.js'
 
 export const KEEPERS = 2
@@ -82,7 +81,6 @@ export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions>
     (_, other) => other === number || (isKeeper && other % KEEPERS === number),
   )
   return {
-    ...SERVER_OPTIONS,
     ...(setup.system === 'no-rounds' && { rounds: false }),
     ...(setup.system === 'worlds' && { worlds: hosted.map(worldOf) }),
     ...(setup.tiersAbove !== undefined && { tiersAbove: setup.tiersAbove }),

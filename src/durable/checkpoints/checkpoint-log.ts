@@ -104,8 +104,6 @@ export class CheckpointLog {
   readonly fence = new ScopeFence()
   /** Undefined during the replay. */
   insertions: UnsavedInsertions | undefined
-  /** Whether the sessions in the node's own process have their unsaved insertions withheld, as with the option `withholdUnsaved`. */
-  withholdsEmbedded = false
   /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
   replayed: Map<number, ReplayedOperation> | undefined
   /**
@@ -266,8 +264,7 @@ export class CheckpointLog {
   }
 
   /** Begins to keep `insertions`. Call it after the replay, and before any rights can move. */
-  withholdUnsaved(names: ItemNames, { embedded = true } = {}): void {
-    this.withholdsEmbedded = embedded
+  withholdUnsaved(names: ItemNames): void {
     this.insertions = new UnsavedInsertions(this, names)
   }
 
@@ -286,7 +283,7 @@ export class CheckpointLog {
   private unsavedFrom(scope: string): number {
     const { isRemote, marks } = this.scopes.get(scope) ?? {}
     if (marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
-    if (!(isRemote ? marks.at(-1)!.withholds : this.withholdsEmbedded)) return Number.POSITIVE_INFINITY
+    if (isRemote && !marks.at(-1)!.withholds) return Number.POSITIVE_INFINITY
     return Math.max(finalBelowOf(marks), marks.find(({ kind }) => kind === 'managed')!.at)
   }
 

@@ -83,11 +83,7 @@ export class DiskHealth {
   private calmLeftMs = 0
   private backMs = Number.POSITIVE_INFINITY
 
-  constructor(
-    private readonly journal: () => WatchedJournal,
-    /** The option `outlastDisk`. */
-    private readonly stepsAside: boolean,
-  ) {}
+  constructor(private readonly journal: () => WatchedJournal) {}
 
   /** The write for which the journal is waiting now, even between two looks. */
   get pending(): PendingWrite | undefined {
@@ -122,7 +118,7 @@ export class DiskHealth {
 
   /** Whether the server refuses logins and moves, because it cannot write or has lately been unable to. */
   get isAside(): boolean {
-    return this.stepsAside && (this.calmLeftMs > 0 || this.journal().status !== 'ok')
+    return this.calmLeftMs > 0 || this.journal().status !== 'ok'
   }
 
   /** Whether the server is aside, and nobody should wait for its journal now. */
@@ -132,12 +128,12 @@ export class DiskHealth {
 
   /** Whether the server's rights are better off with the keepers. */
   get shedsRights(): boolean {
-    return this.stepsAside && (this.isLow || this.isSlowerThanPeers)
+    return this.isLow || this.isSlowerThanPeers
   }
 
   /** Whether rights that this server fetched now might be locked here soon. */
   get shunsRights(): boolean {
-    return this.shedsRights || this.isAside || (this.stepsAside && (this.pending?.outpaced ?? 0) > 0)
+    return this.shedsRights || this.isAside || (this.pending?.outpaced ?? 0) > 0
   }
 
   /** The pending write, if it has to be compared with the disks of peers. */
@@ -165,7 +161,7 @@ export class DiskHealth {
     this.followWrite(isLate)
     for (const series of [this.slow, this.slowerThanPeers]) series.pass(LOOK_MS)
     const cannotWrite = this.isStuck || this.hangsAlone || (isStopping && this.condition === 'hung')
-    if (cannotWrite && this.stepsAside) this.stayAside()
+    if (cannotWrite) this.stayAside()
     else this.calmLeftMs = Math.max(0, this.calmLeftMs - LOOK_MS)
     this.asideMs = this.isAside ? this.asideMs + LOOK_MS : 0
     this.backMs = this.isAside ? 0 : this.backMs + LOOK_MS

@@ -26,7 +26,6 @@ export interface DiskWatchOptions {
   readonly logger: Logger
   /** A memory-only server has none, and its disk is always well. */
   readonly dataDir: string | undefined
-  readonly outlastDisk: boolean
   journal(): WatchedJournal
   /** Why the journal refuses writes, if it does. */
   journalError(): Error | undefined
@@ -58,7 +57,7 @@ export class DiskWatch {
   private logged: { condition: DiskCondition; isAside: boolean } = { condition: 'well', isAside: false }
 
   constructor(private readonly options: DiskWatchOptions) {
-    this.health = new DiskHealth(options.journal, options.outlastDisk)
+    this.health = new DiskHealth(options.journal)
   }
 
   start(): void {

@@ -95,7 +95,7 @@ export interface LedgerGap {
    * - 'damage': part of the file is unreadable.
    * - 'journal': it is unknown whether their operations became durable.
    * - 'removed': they were older than the retention period.
-   * - 'off': the server has run without the `ledger` option.
+   * - 'off': the server has run without a ledger.
    * - 'restore': the data directory is a backup or a copy, which lacks what the server wrote later.
    */
   readonly reason: 'crash' | 'overload' | 'disk' | 'damage' | 'journal' | 'removed' | 'off' | 'restore'

@@ -1,4 +1,4 @@
-/** A server that has a ledger and starts without the option leaves a file, from which its next start with one records a gap. */
+/** A server that has a ledger and starts with `ledger: false` leaves a file, from which its next start with one records a gap. */
 
 import { DiskError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'

@@ -199,9 +199,8 @@ export class Batches implements TransactionPorts {
       host.changedHere(partition, entry)
     }
     const group = host.groupOf(partition)
-    const { movedUnscoped } = this.parts
-    if (movedUnscoped && options.scope === undefined && this.gainsOf(writes).some((gain) => gain !== 0n))
-      movedUnscoped(group)
+    if (options.scope === undefined && this.gainsOf(writes).some((gain) => gain !== 0n))
+      this.parts.movedUnscoped(group)
     this.parts.moveGate.wrote(this.place.storage, options.by)
     recorder?.madeTogether(operationsOf(this.place, writes), options, group)
     return new Receipt(host, group, 0)

@@ -40,13 +40,8 @@ export interface PartitionParts {
   readonly admitWithdrawal:
     | ((scope: CheckpointScope | readonly CheckpointScope[] | undefined) => void)
     | undefined
-  /**
-   * Whether a `tryWithdraw` without options is put to `admitWithdrawal` too. Programs from before 0.10.0 may rely on its passing, so
-   * this comes only with the option `outlastDisk`.
-   */
-  readonly checksPlainPolls: boolean
-  /** Is called when items have entered or left the storages without a scope, if the server follows that. */
-  readonly movedUnscoped: ((group: WriteGroup) => void) | undefined
+  /** Is called when items have entered or left the storages without a scope. */
+  readonly movedUnscoped: (group: WriteGroup) => void
   readonly moveGate: MoveGate
   /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean

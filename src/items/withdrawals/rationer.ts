@@ -14,7 +14,7 @@ export interface RationerPorts {
 
 /**
  * One machine's way to the rationing of a partition. It asks for its `allowance`, withdraws at most that as any caller does, and
- * reports what it `took`. Only a node with `rationScarceItems` makes these.
+ * reports what it `took`.
  */
 export class Rationer {
   constructor(
@@ -36,17 +36,17 @@ export class Rationer {
     )
     const held = notNegative(lesser(amount, lesser(rights, settlement.entries.total(entry))))
     const want = { machine, amount: Number(amount), takes, spender, floor }
-    const allowed = settlement.rationing!.allow(entry, want, Number(held), ports.nowMs())
+    const allowed = settlement.rationing.allow(entry, want, Number(held), ports.nowMs())
     return allowed < Number(held) ? Math.max(0, Math.floor(allowed)) : held
   }
 
   /** Whether each machine's part of the item comes by itself and waits for it, so that asking often gains nothing. */
   isDealt(entry: EntryRow): boolean {
-    return this.ports.settlement().rationing!.isDealt(entry, this.ports.nowMs())
+    return this.ports.settlement().rationing.isDealt(entry, this.ports.nowMs())
   }
 
   took(entry: EntryRow, amount: Quantity): void {
-    this.ports.settlement().rationing!.took(entry, this.machine, Number(amount), this.ports.nowMs())
+    this.ports.settlement().rationing.took(entry, this.machine, Number(amount), this.ports.nowMs())
   }
 }
 

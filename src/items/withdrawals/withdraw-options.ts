@@ -50,7 +50,7 @@ export interface BorrowOptions extends OperationOptions {
 /** The option by which a game's own loop says that a call is a machine's. */
 export interface MachineOption {
   /**
-   * Names the machine that takes the items, such as `furnace:12,64,-3`. With `rationScarceItems` it then gets an even share of a
+   * Names the machine that takes the items, such as `furnace:12,64,-3`. It then gets an even share of a
    * scarce item, after all players. Each machine of a server needs a name of its own, which it keeps from call to call.
    */
   readonly machine?: string | undefined

@@ -125,9 +125,8 @@ export class WithdrawalDriver {
     return this.options.entries
   }
 
-  /** Returns undefined without the option `rationScarceItems`, where a machine is a caller like any other. */
-  rationerFor(machine: string, spender?: string): Rationer | undefined {
-    return this.settlement.rationing && new Rationer(this.core, machine, spender)
+  rationerFor(machine: string, spender?: string): Rationer {
+    return new Rationer(this.core, machine, spender)
   }
 
   /** Starts the driver, or resumes it after `pause`. */
@@ -161,7 +160,7 @@ export class WithdrawalDriver {
 
   /** Producers would otherwise go on granting rights that this server is about to take away with it. */
   private withdrawStandingClaims(): void {
-    if (this.settlement.rationing?.withdraw(this.nowMs())) this.carryOut()
+    if (this.settlement.rationing.withdraw(this.nowMs())) this.carryOut()
   }
 
   /** Rebuilds the settlement core from the cells after this server has taken a new incarnation. */
@@ -198,7 +197,7 @@ export class WithdrawalDriver {
   /** A caller or a transfer has put items into a storage, of which machines may be waiting for their parts. */
   produced(entry: EntryRow, amount: Quantity): void {
     const { rationing } = this.settlement
-    if (!rationing?.isActive) return
+    if (!rationing.isActive) return
     rationing.deposited(entry, amount, this.nowMs())
     if (rationing.hasWork) this.runSoon()
   }
@@ -393,7 +392,7 @@ export class WithdrawalDriver {
       if (ask.purpose !== 'reserve' || ask.standing?.level) this.options.onNeededElsewhere?.(ask.storage)
     }
     this.carryOut()
-    if (this.settlement.rationing?.hasWork) this.runSoon()
+    if (this.settlement.rationing.hasWork) this.runSoon()
   }
 
   receiveAnswers(from: ReplicaId, tuple: WireTuple): void {

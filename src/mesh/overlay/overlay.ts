@@ -35,7 +35,6 @@ export interface OverlayOptions {
   readonly gossip: GossipDriver
   readonly links: LinkManager
   readonly tiersAbove: number
-  readonly spareKeepers: boolean
   readonly maxVoters: number
   /** The addresses in the configuration. */
   readonly peers: readonly string[]
@@ -209,12 +208,12 @@ export class Overlay {
   }
 
   private rankAgain(): void {
-    const { directory, isObserver, peers, serverId, spareKeepers, tiersAbove } = this.options
+    const { directory, isObserver, peers, serverId, tiersAbove } = this.options
     if (!this.haveMembersChanged) return
     this.haveMembersChanged = false
     this.roundsSinceRanking = 0
     const takesPart = directory.get(serverId)?.hub !== undefined
-    this.ranking = takesPart ? rank(directory.members(), tiersAbove, isObserver, spareKeepers) : undefined
+    this.ranking = takesPart ? rank(directory.members(), tiersAbove, isObserver) : undefined
     if (this.ranking) {
       this.advertisers = new Map(peers.map((address) => [address, []]))
       for (const [server, { address }] of directory.all()) this.advertisers.get(address)?.push(server)

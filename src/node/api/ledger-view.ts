@@ -69,7 +69,9 @@ export class LedgerView {
     requireKnownOptions('ledger.entries', options, { ...FILTERS, follow: true, deals: true })
     const { durableState, recorder } = this.#core
     if (!durableState.ledger)
-      throw new ConfigError('this node keeps no ledger: start it with the option ledger')
+      throw new ConfigError(
+        'this node keeps no ledger: remove `ledger: false`, or pass `ledger: {}` if it has no dataDir',
+      )
     const query = checkQuery(options, this.#core.vocabulary)
     recorder?.writeSums()
     return shown(durableState.ledger.entries(query))

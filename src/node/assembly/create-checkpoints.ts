@@ -101,7 +101,6 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     dataDir: config.dataDir,
     awaitsDisk: config.durability === 'sync',
     disk: core.disk,
-    outlastsDisk: config.outlastDisk,
     hasUnscopedMovesDurably: () => core.storages.unscoped.areDurable,
     prepare,
     renamed: (item) => {

@@ -14,7 +14,7 @@ import type { NodeParts } from './node-parts.js'
 
 /** Creates the withdrawal drivers and connects them to the node's state and its view of the mesh. */
 export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): WithdrawalDrivers {
-  parts.durableState.checkpoints.withholdUnsaved(parts.names, { embedded: parts.config.withholdUnsaved })
+  parts.durableState.checkpoints.withholdUnsaved(parts.names)
   return new WithdrawalDrivers(driverOptions(parts, presence))
 }
 
@@ -49,7 +49,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     recorder,
     conditions: (partition: Partition) => ({
       insertions: durableState.checkpoints.insertions,
-      rationing: config.rationScarceItems ? rationingConditions(parts, partition) : undefined,
+      rationing: rationingConditions(parts, partition),
       isCertain: () => !durableState.committer.numberingHeld,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { describeOptions, snakeCase, type Table } from './option-table.js'
+import { allowingFalse, describeOptions, type FalseOf, snakeCase, type Table } from './option-table.js'
 
 /** `syncIntervalMs` → `sync_interval_ms`, as a type. */
 export type SnakeCase<Name extends string> = Name extends `${infer First}${infer Rest}`
@@ -12,7 +12,7 @@ type RequiredInFile<T> = {
   [Name in InFile<T>]: T[Name] extends { readonly required: true } ? Name : never
 }[InFile<T>]
 type ValueInFile<Row> = Row extends { readonly fields: infer Fields }
-  ? FileOf<Fields>
+  ? FileOf<Fields> | FalseOf<Row>
   : Row extends { readonly schema: infer Schema extends v.GenericSchema }
     ? v.InferOutput<Schema>
     : never
@@ -31,10 +31,14 @@ export function rowsInFile(table: Table): [string, Table[string]][] {
 /** Refuses unknown keys and values that an option does not take. */
 export function fileSchema<const T>(table: T): v.GenericSchema<unknown, FileOf<T>> {
   const entries = rowsInFile(table as Table).map(([name, row]): [string, v.GenericSchema] => {
-    const schema = 'fields' in row ? fileSchema(row.fields) : row.schema
+    const schema = schemaInFile(row)
     return [snakeCase(name), row.required ? schema : v.optional(schema)]
   })
   return v.strictObject(Object.fromEntries(entries)) as unknown as v.GenericSchema<unknown, FileOf<T>>
+}
+
+export function schemaInFile(row: Table[string]): v.GenericSchema {
+  return 'fields' in row ? allowingFalse(row, fileSchema(row.fields)) : row.schema
 }
 
 /** The options that a file gives; those that it leaves out are absent. */
@@ -44,7 +48,7 @@ export function optionsInFile(table: Table, file: object): Record<string, unknow
     rowsInFile(table).flatMap(([name, row]) => {
       const value = values[snakeCase(name)]
       if (value === undefined) return []
-      return [[name, 'fields' in row ? optionsInFile(row.fields, value as object) : value]]
+      return [[name, 'fields' in row && value ? optionsInFile(row.fields, value as object) : value]]
     }),
   )
 }

@@ -12,7 +12,7 @@ import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
 import type { HubWish } from '../../mesh/overlay/core/ranking.js'
 import { type BackendSettings, checkBackend, isBackend } from './backend-settings.js'
 import { rolesOfKind, type ServerKind } from './kinds.js'
-import { NODE_OPTIONS } from './node-options.js'
+import { LEDGER_OPTIONS, NODE_OPTIONS } from './node-options.js'
 import { type Config, readOptions } from './option-table.js'
 
 /** How durable a write is when its promise resolves, and when it may leave the server. */
@@ -73,7 +73,10 @@ export interface MeshNodeOptions {
   readonly tiersAbove?: number
   /** Whether this server becomes a hub in a mesh with tiers: by seniority ('auto', the default), first, or never. */
   readonly hub?: HubWish
-  /** Directory of the journal, the snapshots and the server's key. Default: none, everything is in memory. */
+  /**
+   * Directory of the journal, the snapshots and the server's key. A node without one refuses to start, unless it has a
+   * `backend`, or asks for memory with `durability: 'memory'` or `ephemeral`.
+   */
   readonly dataDir?: string
   /**
    * Declares that no other process ever runs on a copy of `dataDir`, as with the volume of a container. The server then
@@ -135,7 +138,7 @@ export interface MeshNodeOptions {
    * How writes are persisted:
    * - 'group' (the default with a `dataDir`): `durable` resolves after the group commit, within a few milliseconds.
    * - 'sync': like 'group', and `withdraw` also waits for that commit before it resolves.
-   * - 'memory': nothing is written to disk.
+   * - 'memory': nothing is written to disk, and a restart forgets whatever no other server or backend holds.
    */
   readonly durability?: Durability
   /**
@@ -197,62 +200,31 @@ export interface MeshNodeOptions {
   /**
    * Makes attached containers cheaper for the game's thread and the ledger. A transfer moves a second's share of its rate at
    * once, and a container that can wait is looked at once a second. The ledger gets one sum for each container and item when
-   * the world's save is stored, and does not list those moves until then. Default false; `silo-mesh/server` turns it on.
+   * the world's save is stored, and does not list those moves until then. Default true.
    */
   readonly batchContainers?: boolean
   /**
    * Lets a busy node gather the writes that nobody awaits into beats, each with one write of the journal and one frame for
    * each peer. Such a write, and the save that follows a move, then begin up to 60 ms later. A node is busy from about ten
-   * moves of players a second, and never if it is disposable or has no disk. Default false; `silo-mesh/server` turns it on.
+   * moves of players a second, and never if it is disposable or has no disk. Default true.
    */
   readonly beats?: boolean
   /**
-   * Makes a player's first take that lacks its rights borrow for the whole storage, so that later takes need not wait. A crash
-   * of this server then locks more items until it returns. Default false; `silo-mesh/server` turns it on.
+   * Makes a player's first take that lacks its rights borrow half of the storage's other kinds too, so that later takes need
+   * not wait. The rest follows if the player empties the storage. A crash of this server then locks more items until it returns.
+   * Default true.
    */
   readonly preloadOnTake?: boolean
   /**
-   * Limits `preloadOnTake` to half of each kind that nobody has asked for, and so to no unique item. The rest stays available
-   * after a crash, and a take of more has to wait. Default false; `defaults: '0.8'` of `silo-mesh/server` turns it on.
-   */
-  readonly preloadHalf?: boolean
-  /**
-   * Keeps the rights to a session's insertions from everybody else until its save is stored, so that an undo always finds them. The game
-   * must lend its saves, as `startServer` does. Default false; `defaults: '0.9'` of `silo-mesh/server` turns it on.
-   */
-  readonly withholdUnsaved?: boolean
-  /**
-   * If this process is refused because a running server has its name, it stays out until it is restarted, instead of taking that server's
-   * place at its next stop. Default false; `defaults: '0.9'` of `silo-mesh/server` turns it on.
-   */
-  readonly namesakeStaysOut?: boolean
-  /**
-   * Deals a scarce item evenly among the machines of all servers that have this option, after players have been served. Servers that
-   * produce or keep such items need it too. Default false; `defaults: '0.10'` of `silo-mesh/server` turns it on.
-   */
-  readonly rationScarceItems?: boolean
-  /**
    * In a busy mesh of more than eight servers, lets the moves that nobody awaits travel in rounds of 250 ms, which spares hubs most
-   * of their frames. Saves, loans, levels, locks and logouts do not wait for them. Default false; `defaults: '0.10'` of
-   * `silo-mesh/server` turns it on.
+   * of their frames. Saves, loans, levels, locks and logouts do not wait for them. Default true.
    */
   readonly rounds?: boolean
   /**
-   * Has this server choose keepers as hubs only where no other lasting server can be one, unless they have `hub: 'prefer'`. Default
-   * false; `defaults: '0.10'` of `silo-mesh/server` turns it on.
+   * The limits of the ledger of the operations on this server (`node.ledger`), or false for none. A server with a `dataDir`
+   * keeps one there by default. A server without keeps one only if this is given, with the last 10,000 lines in memory.
    */
-  readonly spareKeepers?: boolean
-  /**
-   * Has a server whose own disk is sick step aside. It hands its rights to the keepers while space is low or syncs are slow. While it cannot
-   * write, it refuses logins, moves and loans, saves the sessions that have no unsaved move, and ends those of the other players. Default false;
-   * `defaults: '0.10'` of `silo-mesh/server` turns it on.
-   */
-  readonly outlastDisk?: boolean
-  /**
-   * Keeps a ledger of the operations on this server (`node.ledger`). It is in the data directory; without
-   * one, the last 10,000 lines are in memory. Default: no ledger.
-   */
-  readonly ledger?: LedgerConfigOptions
+  readonly ledger?: LedgerConfigOptions | false
   /**
    * Whether a running node keeps the process alive. Default true. With false, neither links nor pending promises
    * hold the process open, so it may exit in the middle of an `await` and lose its latest writes unless `stop` was
@@ -326,9 +298,10 @@ type GivenOptions = Omit<Config<typeof NODE_OPTIONS>, 'environment'>
 /** Options with every default in place. */
 export type CheckedOptions = Omit<
   Config<typeof NODE_OPTIONS>,
-  'durability' | 'environment' | 'strongKeys'
+  'durability' | 'environment' | 'ledger' | 'strongKeys'
 > & {
   readonly durability: Durability
+  readonly ledger: Config<typeof LEDGER_OPTIONS> | undefined
   readonly strongKeys: 'backend' | 'mesh'
   /** What to tell the operator about options that are doubtful or without effect. */
   readonly warnings: readonly string[]
@@ -352,12 +325,27 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
   const implied = rolesOfKind(given.kind, options) ?? (given.disposable && ({ role: 'member' } as const))
   const advertise = given.listen && given.advertise
   const warnings = addressWarnings(given)
-  const config = { ...given, ...implied, advertise, durability, strongKeys, logger, warnings }
+  const ledger = ledgerOf(given)
+  const config = { ...given, ...implied, advertise, durability, ledger, strongKeys, logger, warnings }
   const worlds = checkNames(config)
   checkTogether(config)
+  requirePlaceForData(given)
   for (const backend of [config.backend, config.secondBackend])
     if (backend && !isBackend(backend)) checkBackend(backend)
   return { ...config, worlds }
+}
+
+function ledgerOf({ dataDir, ledger }: GivenOptions): CheckedOptions['ledger'] {
+  if (ledger === false) return undefined
+  return ledger ?? (dataDir === undefined ? undefined : readOptions(LEDGER_OPTIONS, {}))
+}
+
+/** A forgotten `dataDir` would otherwise show only at the first restart, when everything is gone. @throws ConfigError */
+function requirePlaceForData({ backend, dataDir, durability, ephemeral }: GivenOptions): void {
+  if (dataDir === undefined && !backend && durability !== 'memory' && !ephemeral)
+    throw new ConfigError(
+      "dataDir: this node has nowhere to keep its data, so a restart would forget it. Give a dataDir, or accept that with durability: 'memory'",
+    )
 }
 
 /** These are no errors, because the server still works by dialling, and a stored config.json may have either. */

@@ -261,7 +261,8 @@ export const NODE_OPTIONS = {
   },
   dataDir: {
     schema: text,
-    meaning: "directory of the journal, the snapshots and the server's key; without one all is in memory",
+    meaning:
+      "directory of the journal, the snapshots and the server's key; a server without one needs a backend, or durability 'memory'",
   },
   onlyCopy: {
     schema: v.boolean(),
@@ -458,72 +459,36 @@ export const NODE_OPTIONS = {
   batchContainers: {
     schema: v.boolean(),
     default: true,
+    inFile: true,
     meaning:
-      "whether attached containers move a second's items at once, and get one ledger line for each item and save, which saves CPU; silo-mesh/server turns it on",
+      "whether attached containers move a second's items at once, and get one ledger line for each item and save, which saves CPU",
   },
   beats: {
     schema: v.boolean(),
     default: true,
-    meaning:
-      'whether a busy node gathers the writes that nobody awaits for up to 60 ms, which saves CPU; silo-mesh/server turns it on',
+    inFile: true,
+    meaning: 'whether a busy node gathers the writes that nobody awaits for up to 60 ms, which saves CPU',
   },
   preloadOnTake: {
     schema: v.boolean(),
     default: true,
-    meaning:
-      "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then locks more; silo-mesh/server turns it on",
-  },
-  preloadHalf: {
-    schema: v.boolean(),
-    default: true,
-    meaning:
-      "whether preloadOnTake borrows at most half of a kind that nobody has asked for; defaults: '0.8' of silo-mesh/server turns it on",
-  },
-  withholdUnsaved: {
-    schema: v.boolean(),
-    default: true,
-    meaning:
-      "whether only its own session can take an insertion until that is saved; defaults: '0.9' of silo-mesh/server turns it on",
-  },
-  namesakeStaysOut: {
-    schema: v.boolean(),
-    default: true,
     inFile: true,
     meaning:
-      "whether a process that is refused beside a running server of its name stays out until it is restarted; defaults: '0.9' of silo-mesh/server turns it on",
-  },
-  rationScarceItems: {
-    schema: v.boolean(),
-    default: true,
-    inFile: true,
-    meaning:
-      "whether machines on all servers get even shares of a scarce item; defaults: '0.10' of silo-mesh/server turns it on",
+      "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then locks more",
   },
   rounds: {
     schema: v.boolean(),
     default: true,
     inFile: true,
     meaning:
-      "whether the moves that nobody awaits travel in rounds in a busy mesh of more than eight servers; defaults: '0.10' of silo-mesh/server turns it on",
-  },
-  outlastDisk: {
-    schema: v.boolean(),
-    default: true,
-    inFile: true,
-    meaning:
-      "whether a server whose own disk is full, slow or hung steps aside, and goes on saving its players; defaults: '0.10' of silo-mesh/server turns it on",
-  },
-  spareKeepers: {
-    schema: v.boolean(),
-    default: true,
-    inFile: true,
-    meaning:
-      "whether this server chooses keepers as hubs only after all other lasting servers; defaults: '0.10' of silo-mesh/server turns it on",
+      'whether the moves that nobody awaits travel in rounds in a busy mesh of more than eight servers',
   },
   ledger: {
     fields: LEDGER_OPTIONS,
+    orFalse: true,
     inFile: true,
-    meaning: 'keeps a ledger of what is done on this server; without it, none',
+    meaning:
+      'limits of the ledger of what is done on this server, or false for none; a server with a data directory keeps one by default',
   },
   keepProcessAlive: {
     schema: v.boolean(),

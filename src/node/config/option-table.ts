@@ -1,6 +1,10 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
 import { closestName } from '../../base/util/similar.js'
+import { REMOVED_OPTIONS } from './removed-options.js'
+
+/** An error lists at most this many options, since more would bury its cause. */
+const MAX_LISTED_OPTIONS = 8
 
 /** The fields common to every row of an option table. */
 interface OptionText {
@@ -35,9 +39,11 @@ interface GroupOption<Value> extends OptionText {
   readonly instance?: v.GenericSchema<unknown, Extract<Value, Instance>>
   /** If set, an omitted group is filled in with its defaults. */
   readonly always?: true
+  /** If set, `false` may be given instead of the fields, and turns the feature off. */
+  readonly orFalse?: true
 }
 
-export type Option<Value = unknown> = SingleOption<Value> | GroupOption<Value & object>
+export type Option<Value = unknown> = SingleOption<Value> | GroupOption<Extract<Value, object>>
 
 /**
  * One row for each option of `Options`; the compiler refuses a table that lacks a row, has one too many, or has a schema
@@ -49,13 +55,14 @@ type Row = SingleOption<unknown> | GroupRow
 type GroupRow = OptionText & {
   readonly fields: Table
   readonly always?: true
+  readonly orFalse?: true
   readonly instance?: v.GenericSchema
 }
 export type Table = { readonly [name: string]: Row }
 
 /** The type of a row's value when it is present. */
 type ValueOf<R> = R extends { readonly fields: infer Fields }
-  ? Config<Fields> | InstanceOf<R>
+  ? Config<Fields> | InstanceOf<R> | FalseOf<R>
   : R extends { readonly schema: infer Schema extends v.GenericSchema }
     ? v.InferOutput<Schema>
     : never
@@ -63,6 +70,8 @@ type ValueOf<R> = R extends { readonly fields: infer Fields }
 type InstanceOf<R> = R extends { readonly instance: infer Schema extends v.GenericSchema }
   ? v.InferOutput<Schema>
   : never
+
+export type FalseOf<R> = R extends { readonly orFalse: true } ? false : never
 
 type AlwaysThere = { readonly default: unknown } | { readonly always: true } | { readonly required: true }
 
@@ -118,13 +127,26 @@ function makeSchema(table: Table): v.GenericSchema {
 }
 
 export function describeUnknown(typed: string, names: readonly string[]): string {
+  const removed = REMOVED_OPTIONS.get(typed)
+  if (removed) return `this option no longer exists, because ${removed}; remove it`
   const meant = closestName(typed, names)
-  return `there is no such option; ${meant ? `did you mean ${meant}?` : `the options are ${names.join(', ')}`}`
+  if (meant) return `there is no such option; did you mean ${meant}?`
+  return names.length <= MAX_LISTED_OPTIONS
+    ? `there is no such option; the options are ${names.join(', ')}`
+    : 'there is no such option; see docs/reference/options.md'
 }
 
-function groupSchema({ fields, instance }: GroupRow): v.GenericSchema {
-  if (!instance) return schemaOf(fields)
+function groupSchema(row: GroupRow): v.GenericSchema {
+  const { fields, instance } = row
+  if (!instance) return allowingFalse(row, schemaOf(fields))
   return v.lazy((given) => (v.is(instance, given) ? instance : schemaOf(fields)))
+}
+
+/** A union would do the same, but its error would not name the faulty field. */
+export function allowingFalse({ orFalse }: GroupRow, ofFields: v.GenericSchema): v.GenericSchema {
+  if (!orFalse) return ofFields
+  const ofBoolean = v.literal(false, 'an object or false expected; leave it out for the default')
+  return { ...v.lazy((given) => (typeof given === 'boolean' ? ofBoolean : ofFields)), expects: 'Object' }
 }
 
 /** The name of an option in config.json. */

@@ -6,15 +6,12 @@ import { optionsInFile } from './config-keys.js'
 import { NODE_OPTIONS } from './node-options.js'
 import { idleVariables, type OwnVariables, readVariables, type Variables, variableOf } from './variables.js'
 
-/** The keys of config.json, the options that the command line takes from its data directory instead, and those that only a game needs. */
+/** The keys of config.json, and the options that the command line takes from its data directory instead. */
 const OPTIONS = {
   ...NODE_OPTIONS,
   dataDir: { ...NODE_OPTIONS.dataDir, inFile: true },
   keyFile: { ...NODE_OPTIONS.keyFile, inFile: true },
   found: { ...NODE_OPTIONS.found, inFile: true },
-  batchContainers: { ...NODE_OPTIONS.batchContainers, inFile: true },
-  beats: { ...NODE_OPTIONS.beats, inFile: true },
-  preloadOnTake: { ...NODE_OPTIONS.preloadOnTake, inFile: true },
 } as const
 
 /**

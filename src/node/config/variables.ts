@@ -4,8 +4,9 @@ import { ADDRESS_EXAMPLES, readHostAndPort } from '../../base/util/host-and-port
 import { closestName } from '../../base/util/similar.js'
 import { hasPasswordIn, PASSWORD_VARIABLE } from './backend-settings.js'
 import { BACKEND_URL_EXAMPLES, backendTypeOf } from './backend-types.js'
-import { describeKeys, fileSchema, rowsInFile } from './config-keys.js'
+import { describeKeys, rowsInFile, schemaInFile } from './config-keys.js'
 import { snakeCase, type Table } from './option-table.js'
+import { REMOVED_OPTIONS } from './removed-options.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
 
@@ -17,8 +18,6 @@ const UTF16_MARK = '\ufffd\ufffd'
 
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
-/** Earlier releases started with any value in the variables of these options, so a wrong one is only a warning. */
-const ONCE_UNREAD = ['batchContainers', 'beats', 'preloadOnTake', 'namesakeStaysOut'].map(variableOf)
 const FORMS: Readonly<Record<string, string>> = {
   boolean: 'true or false',
   number: 'a number without a unit',
@@ -37,14 +36,10 @@ export function readVariables(table: Table, variables: Variables): Record<string
   return Object.fromEntries(
     rowsInFile(table).flatMap(([name, row]) => {
       const text = variables[variableOf(name)]
-      if (!text || isPassedOver(variableOf(name), text)) return []
+      if (!text) return []
       return [[snakeCase(name), readVariable(name, row, text)]]
     }),
   )
-}
-
-function isPassedOver(variable: string, text = ''): boolean {
-  return ONCE_UNREAD.includes(variable) && !/^(true|false|)$/i.test(text)
 }
 
 /** A variable holds what the flag takes, JSON, plain text or a list with commas, whichever the option accepts. */
@@ -60,7 +55,7 @@ function readVariable(name: string, row: Table[string], text: string): unknown {
       return { type: backendTypeOf(text) ?? refuse(BACKEND_URL_EXAMPLES), url: text }
     }
   }
-  const schema = 'fields' in row ? fileSchema(row.fields) : row.schema
+  const schema = schemaInFile(row)
   const readings = [...asJson(text), text, text.split(',').map((part) => part.trim())]
   const value = readings.find((reading) => v.is(schema, reading))
   if (value !== undefined) return value
@@ -114,8 +109,6 @@ export function idleVariables(
     if (name.startsWith(UTF16_MARK))
       return ['an env file is in UTF-16, so none of its variables has any effect. Save that file as UTF-8']
     const typed = name.slice(PREFIX.length)
-    if (known.includes(typed) && isPassedOver(name, variables[name]))
-      return [`the variable ${name} has no effect, because it is neither true nor false`]
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.
     if (typed !== 'SECRET' && unread.has(name))
@@ -128,12 +121,13 @@ export function idleVariables(
   })
 }
 
-/** For the variable that each option and each of its fields would have, what to do instead if it is not read. */
+/** For the variable that each option and each of its fields would have, and for that of each removed option, why it is not read. */
 function unreadVariables(table: Table, onlyInCode: readonly string[]): Map<string, string> {
   const inCode = (option: string) => `only a program can set ${option}`
   const reasons = new Map(
     [...Object.keys(table), ...onlyInCode].map((name) => [variableOf(name), inCode(name)]),
   )
+  for (const [name, why] of REMOVED_OPTIONS) reasons.set(variableOf(name), `${why}. Remove it`)
   for (const [name, row] of Object.entries(table))
     for (const field of 'fields' in row ? Object.keys(row.fields) : [])
       reasons.set(

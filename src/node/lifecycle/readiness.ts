@@ -32,8 +32,8 @@ export interface ReadinessPorts {
   hasGivenWay(): boolean
   /** Whether a running process of its name has the better claim. That is never so for a member in its own directory, which a clone may have displaced. */
   yieldsToNamesake(): boolean
-  /** Keeps this process out of the mesh for good. It is undefined without the option `namesakeStaysOut`. */
-  readonly stayOut: (() => void) | undefined
+  /** Keeps this process out of the mesh for good. */
+  stayOut(): void
   /** Called when the standing has become 'refused'. */
   onRefused(refuser: string): void
 }
@@ -75,18 +75,17 @@ export class Readiness extends Milestone<undefined> {
     const { ports } = this
     const isByNamesake = peer === ports.serverId
     const isSecond = isHolderRunning({ detail }) && !this.reached && ports.yieldsToNamesake()
-    const mustStayOut = isSecond && ports.stayOut !== undefined
     if (!this.staysOut) this.nameRefused = `${peer}: ${detail}`
     // A member's refusal outlasts that of the namesake, which ends with its process.
     if (!isByNamesake || !this.isRefusedByMember) this.refuser = peer
     this.refusedSinceMs ??= ports.clock.monotonicMs()
     const isLasting =
-      mustStayOut ||
+      isSecond ||
       ports.hasDisk ||
       detail.endsWith(OWNER_HAS_DISK) ||
       ports.clock.monotonicMs() - this.refusedSinceMs >= ports.nameFreedMs
     if (isLasting && !ports.isAcceptedDespite(peer) && (!isByNamesake || isSecond || ports.hasGivenWay())) {
-      if (mustStayOut) this.stayOut()
+      if (isSecond) this.stayOut()
       if (!this.isRefusedByMember) {
         this.isRefusedByMember = true
         ports.onRefused(peer)
@@ -99,7 +98,7 @@ export class Readiness extends Milestone<undefined> {
     if (this.staysOut) return
     this.staysOut = true
     this.nameRefused += ' (the second stays out until it is restarted)'
-    this.ports.stayOut?.()
+    this.ports.stayOut()
   }
 
   /** A digest shows which servers its sender knows. */

@@ -16,16 +16,15 @@ export class SickDisk {
   private canSaveAll = false
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'disk' | 'logger' | 'outlastsDisk'>,
+    private readonly parts: Pick<SaveParts, 'disk' | 'logger'>,
     private readonly sessions: SessionRegistry,
   ) {
-    if (parts.outlastsDisk) parts.disk.afterEachLook(() => this.look())
+    parts.disk.afterEachLook(() => this.look())
   }
 
   /** A logout also does without a disk that is merely slow, since the player is waiting for it on the next server. */
   needsStandIn({ state }: SessionDriver): boolean {
     const { health } = this.parts.disk
-    if (!this.parts.outlastsDisk) return false
     if (state === 'closing' && health.isSlowerThanPeers) return true
     return health.isStuck || (this.canSaveAll && health.condition === 'hung')
   }

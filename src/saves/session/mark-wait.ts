@@ -19,7 +19,7 @@ export class MarkWait {
   private waiting = 0
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'disk' | 'host' | 'outlastsDisk'>,
+    private readonly parts: Pick<SaveParts, 'disk' | 'host'>,
     private readonly session: WaitingSession,
   ) {}
 
@@ -52,10 +52,10 @@ export class MarkWait {
 
   /** A login that has spent its time elsewhere may still wait for a disk that makes progress, unless another server's would be faster. */
   private get isLoginLate(): boolean {
-    const { disk, host, outlastsDisk } = this.parts
+    const { disk, host } = this.parts
     const { hungMs, slowMs } = DISK_LIMITS
     const patienceMs = Math.min(hungMs, Math.max(slowMs, this.session.options.timeoutMs - slowMs))
-    const isHopeless = disk.health.waitedMs >= patienceMs || (outlastsDisk && disk.health.isSlowerThanPeers)
+    const isHopeless = disk.health.waitedMs >= patienceMs || disk.health.isSlowerThanPeers
     return isHopeless && host.environment.clock.monotonicMs() >= this.loginUntilMs
   }
 }

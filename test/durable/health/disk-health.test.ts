@@ -5,9 +5,9 @@ import type { JournalStatus } from '../../../src/durable/journal/journal.js'
 
 const MIB = 1024 * 1024
 
-function disk({ stepsAside = true } = {}) {
+function disk() {
   const journal = { durable: 0 as JournalPosition, isWriting: false, status: 'ok' as JournalStatus }
-  const health = new DiskHealth(() => journal, stepsAside)
+  const health = new DiskHealth(() => journal)
   const pass = (ms: number, { isLate = false, isStopping = false, peerSyncs = false } = {}) => {
     for (let passed = LOOK_MS; passed <= ms; passed += LOOK_MS) {
       health.look({ isLate, isStopping })
@@ -43,7 +43,7 @@ t.test('a journal that is always writing, and makes progress, is well', async (t
 })
 
 t.test('a hung disk makes a server step aside only if peers do better', async (t) => {
-  const [alone, common, former] = [disk(), disk(), disk({ stepsAside: false })]
+  const [alone, common] = [disk(), disk()]
   alone.begin(6_750, { peerSyncs: true })
   t.match(alone.health, { condition: 'well', isAside: false })
   alone.pass(LOOK_MS)
@@ -55,8 +55,6 @@ t.test('a hung disk makes a server step aside only if peers do better', async (t
   t.equal(common.health.isAside, false, 'a common stall may end a moment earlier on one peer')
   common.pass(LOOK_MS, { isStopping: true })
   t.equal(common.health.isStuck, true, 'a server that stops needs no evidence')
-  former.begin(9_000, { peerSyncs: true })
-  t.match(former.health, { condition: 'hung', hangsAlone: true, isAside: false })
 })
 
 t.test('an answer counts only for the write during which it was asked for', async (t) => {

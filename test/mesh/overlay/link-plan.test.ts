@@ -98,7 +98,7 @@ t.test('a host links with another one while the only hub of its world is stalled
   t.same(wantedWhile([hub]), [true, true])
 })
 
-t.test('spared keepers are hubs after the other lasting servers, unless they are preferred', async (t) => {
+t.test('keepers are hubs after the other lasting servers, unless they are preferred', async (t) => {
   const kinds = {
     keeper: { keeper: 'keeping' },
     preferred: { keeper: 'keeping', hub: 'prefer' },
@@ -116,9 +116,8 @@ t.test('spared keepers are hubs after the other lasting servers, unless they are
     } as const
     return [server, { ...usual, ...kind }] as const
   })
-  const ranked = (spares: boolean) => rank(new Map(records), 2, () => false, spares)!
-  const hubs = (spares: boolean) => ranked(spares).hubs.map(({ server }) => server)
-  t.strictSame(hubs(false), ['preferred', 'keeper', 'disposable', 'game', 'memory'])
-  t.strictSame(hubs(true), ['preferred', 'game', 'keeper', 'disposable', 'memory'])
-  t.strictSame(ranked(true).seats, ranked(false).seats, 'the votes go as before')
+  const { hubs, seats } = rank(new Map(records), 2, () => false)!
+  const names = (ranked: typeof hubs) => ranked.map(({ server }) => server)
+  t.strictSame(names(hubs), ['preferred', 'game', 'keeper', 'disposable', 'memory'])
+  t.ok(names(seats).indexOf('keeper') < names(seats).indexOf('game'), 'the votes go by seniority')
 })

@@ -125,7 +125,7 @@ t.test('a save waits for the insertion on another server that its take came from
 
 t.test('what could carry items past a save is refused with the remedy', async (t) => {
   const { logIn, mesh } = await network(t)
-  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'], outlastDisk: true })
+  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })
   const vault = match.storage('vault')
   // The second deposit puts the item on the fast path.
   vault.deposit(DIRT, 32)
@@ -167,7 +167,7 @@ t.test("its invitations hand out the mesh's setting for transfers", async (t) =>
 
 t.test('the last lasting host of a world cannot leave it to disposable servers', async (t) => {
   const { keeper, mesh } = await network(t, { worlds: ['arena'] })
-  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'], outlastDisk: true })
+  const match = await mesh.ready('match', { ...DISPOSABLE, worlds: ['arena'] })
   match.storage('chest', { world: 'arena' }).deposit(DIRT, 1)
   await t.rejects(mesh.passUntil(keeper.worlds.drop('arena')), { code: 'CONFLICT' })
 })

@@ -8,11 +8,7 @@ import { until } from '../../until.js'
 type Way = 'links' | 'a backend'
 
 /** The server `zone` has 64 diamonds. A test's machine `second` starts under that name too. */
-async function network(
-  t: Test,
-  way: Way,
-  { isAlone = false, namesakeStaysOut = true, hasDisk = true, standingReport = false } = {},
-) {
+async function network(t: Test, way: Way, { isAlone = false, hasDisk = true, standingReport = false } = {}) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const [startNode, startMachine] = [MeshNode.start, Machine.prototype.start]
@@ -29,7 +25,6 @@ async function network(
     startNode({ ...options, serverId: options.serverId.replace('second', 'zone') }),
   )
   const shared = {
-    namesakeStaysOut,
     ...(way === 'a backend' && { backend: new MemoryBackend(), found: false }),
   }
   const start = (machine: string, asClone = false) => {
@@ -110,14 +105,6 @@ for (const way of ['links', 'a backend'] as const) {
     await standing(second, 'refused')
     await mesh.passUntil(Promise.all([zone.stop(), second.stop()]))
     t.equal(await standing(await start('second'), 'ready'), 'ready')
-  })
-
-  t.test(`over ${way} and without namesakeStaysOut, a clone waits for its original's stop`, async (t) => {
-    const { mesh, standing, start, zone } = await network(t, way, { namesakeStaysOut: false })
-    const second = await start('second', true)
-    await standing(second, 'refused')
-    await mesh.passUntil(zone.stop())
-    t.equal(await standing(second, 'ready'), 'ready')
   })
 
   for (const standingReport of [false, true])

@@ -93,14 +93,6 @@ t.test('a store learns which saves belong to a beat, and so may share a statemen
   await mesh.passUntil(a.session.close())
 })
 
-t.test('a game server has beats and preloads unless it says otherwise', async (t) => {
-  await using mesh = new TestMesh()
-  const player = { create: () => ({}), inventory: (bag: Record<string, number>) => bag }
-  const off = { beats: false, preloadOnTake: false }
-  t.has(coreOf((await mesh.startServer('a', { player })).node).config, { beats: true, preloadOnTake: true })
-  t.has(coreOf((await mesh.startServer('b', { player, ...off })).node).config, off)
-})
-
 t.test('a caller who awaits a write waits for no beat', async (t) => {
   const { a, b, mesh, msOf, play } = await network(t)
   const vault = a.node.storage('vault')

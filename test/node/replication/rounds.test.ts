@@ -14,6 +14,7 @@ import { adviseProtections, protectionsOf, withUnmentioned } from '../../../src/
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing/test-mesh.js'
 import { nonEmpty } from '../../non-empty.js'
+import { withoutSparingKeepers } from '../unprotected-peer.js'
 
 const ORE = 'minecraft:iron_ore'
 const ROUND_MS = 1_000
@@ -26,10 +27,11 @@ interface Setting {
   readonly servers?: number
   readonly tuning?: Partial<RoundTuning>
   readonly optionsOf?: (number: number) => TestNodeOptions
+  readonly started?: (node: MeshNode, number: number) => void
 }
 
 /** Nine servers that always count as loaded. Anti-entropy is slow, so that it brings nothing that a test waits for. */
-async function network(t: Test, { optionsOf, servers = 9, tiersAbove, tuning }: Setting) {
+async function network(t: Test, { optionsOf, servers = 9, started, tiersAbove, tuning }: Setting) {
   const mesh = new TestMesh()
   mesh.tuning = { rounds: { ...DEFAULT_TUNING.rounds, everyMs: ROUND_MS, busyDeltas: 0, ...tuning } }
   const nodes: MeshNode[] = []
@@ -39,8 +41,9 @@ async function network(t: Test, { optionsOf, servers = 9, tiersAbove, tuning }: 
   })
   for (let number = 0; number < servers; number++) {
     const kind = number === 0 ? 'keeper' : 'game'
-    const options = { kind, rounds: true, spareKeepers: true, tiersAbove, syncIntervalMs: 5_000 } as const
+    const options = { kind, tiersAbove, syncIntervalMs: 5_000 } as const
     nodes.push(await mesh.start(`s${number}`, { ...options, ...optionsOf?.(number) }))
+    started?.(nodes.at(-1)!, number)
     await mesh.passUntil(nodes.at(-1)!.ready)
   }
   await mesh.pass(tiersAbove < servers ? 12_000 : 1_000)
@@ -294,12 +297,13 @@ t.test('a server that stops leaves nothing to a round', async (t) => {
 t.test('servers that rank keepers differently still form one mesh', async (t) => {
   const optionsOf = (number: number): TestNodeOptions => ({
     ...(number < 2 && { kind: 'keeper' }),
-    ...(number % 3 === 1 && { rounds: false, spareKeepers: false }),
+    ...(number % 3 === 1 && { rounds: false }),
   })
   const { afterRound, deposit, lacking, mesh, nodes } = await network(t, {
     tiersAbove: 2,
     servers: 12,
     optionsOf,
+    started: (node, number) => number % 3 === 1 && withoutSparingKeepers(node),
   })
   t.strictSame(coreOf(nodes[10]!).overlay.hubs, ['s0', 's1', 's2', 's3'])
   t.strictSame(coreOf(nodes[11]!).overlay.hubs, ['s2', 's3', 's4', 's5'])
@@ -320,9 +324,12 @@ t.test('the advice names a server that does not spare keepers, once the mesh has
   await using mesh = new TestMesh()
   const nodes = new Map<string, MeshNode>()
   const adviceAfter = async (server: string) => {
-    nodes.set(server, await mesh.start(server, { spareKeepers: server !== 'b', tiersAbove: 3 }))
+    nodes.set(server, await mesh.start(server, { tiersAbove: 3 }))
     await mesh.pass(3_000)
-    return adviseProtections(new Map([...nodes].map(([name, node]) => [name, protectionsOf(coreOf(node))])))
+    const reports = new Map([...nodes].map(([name, node]) => [name, protectionsOf(coreOf(node))]))
+    // A server of 0.10.0 may report this.
+    if (reports.get('b')?.spareKeepers) reports.set('b', { ...reports.get('b'), spareKeepers: false })
+    return adviseProtections(reports)
   }
   for (const server of 'abc') t.same(await adviceAfter(server), [])
   t.match(await adviceAfter('d'), [{ message: /b runs without the sparing/, remedy: /spare_keepers/ }])

@@ -291,9 +291,7 @@ t.test("edges keep their locks, and see new anchors, while their feeder's disk h
 t.test(
   'an edge asks its own hubs for the log, then the voters, and only then the further hubs',
   async (t) => {
-    const { nodes } = await meshOf(t, (number) =>
-      number < 3 ? { kind: 'keeper', spareKeepers: true } : { spareKeepers: true },
-    )
+    const { nodes } = await meshOf(t, (number) => (number < 3 ? { kind: 'keeper' } : {}))
     const further = coreOf(nodes.at(-1)!).overlay.feeders().slice(2)
     t.same(further, ['s0', 's4', 's5'], 's0 only votes, s4 is a hub that votes, and s5 is only a hub')
   },

@@ -40,17 +40,14 @@ export class Factory {
     readonly nodes: readonly MeshNode[],
   ) {}
 
-  /** Each server rations, unless its options say otherwise. */
   static async of(
     mesh: TestMesh,
     servers: number,
     options: Partial<MeshNodeOptions>[] = [],
   ): Promise<Factory> {
     const nodes = []
-    for (let server = 0; server < servers; server++) {
-      const common = { rationScarceItems: true, batchContainers: true, beats: true }
-      nodes.push(await mesh.start(`s${server}`, { ...common, ...options[server] }))
-    }
+    for (let server = 0; server < servers; server++)
+      nodes.push(await mesh.start(`s${server}`, options[server]))
     await mesh.pass(2_000)
     return new Factory(mesh, nodes)
   }

@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { adviseProtections, protectionsOf } from '../../../src/node/health/protections.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
+import { withoutRationing } from '../unprotected-peer.js'
 import { areNear, byExtract, byRecipe, byTake, COAL, Factory, Furnace, inBatchesOf, ORE } from './factory.js'
 
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} }
@@ -331,7 +332,8 @@ t.test("a player's take goes before all machines, here and elsewhere", async (t)
 
 t.test('a consumer without rationing neither starves nor takes everything', async (t) => {
   await using mesh = new TestMesh()
-  const factory = await Factory.of(mesh, 4, [{}, {}, {}, { rationScarceItems: false }])
+  const factory = await Factory.of(mesh, 4)
+  withoutRationing(factory.nodes[3]!)
   factory.mine(0, 21)
   const machines = [await factory.hopper(1), await factory.hopper(2), await factory.hopper(3)]
   await factory.run(10)
@@ -340,7 +342,8 @@ t.test('a consumer without rationing neither starves nor takes everything', asyn
 
 t.test('a trickle from a server without rationing leaves the shares even', async (t) => {
   await using mesh = new TestMesh()
-  const factory = await Factory.of(mesh, 4, [{}, {}, {}, { rationScarceItems: false }])
+  const factory = await Factory.of(mesh, 4)
+  withoutRationing(factory.nodes[3]!)
   factory.mine(0, 21)
   factory.mine(3, 1, 10)
   const machines = [await factory.hopper(0), await factory.hopper(1), await factory.hopper(2)]
@@ -362,7 +365,8 @@ t.test('a large stock on a server that is away is no plenty', async (t) => {
 
 t.test('the items of a producer without rationing are all delivered', async (t) => {
   await using mesh = new TestMesh()
-  const factory = await Factory.of(mesh, 3, [{ rationScarceItems: false }])
+  const factory = await Factory.of(mesh, 3)
+  withoutRationing(factory.nodes[0]!)
   factory.mine(0, 20)
   const machines = [await factory.hopper(1), await factory.hopper(2)]
   await factory.run(10)
@@ -378,7 +382,7 @@ t.test('shares are even again after a restart of the producer, and after a renam
   await factory.run(10)
   stop()
   mesh.crash('s2')
-  const restarted = await mesh.start('s2', { rationScarceItems: true })
+  const restarted = await mesh.start('s2')
   factory.every(1, () => restarted.storage('pool').deposit(ORE, 20))
   await factory.run(10)
   near(t, await factory.gains(machines, 20), [200, 200], 0.15)
@@ -397,9 +401,9 @@ t.test("a machine's short take says that the rest is for others", async (t) => {
   t.match({ amount, shortfall }, { amount: 0n, shortfall: { reason: 'storage-lacks', rationed: true } })
 })
 
-t.test('the name of a machine is checked, and has no effect without rationing', async (t) => {
+t.test('the name of a machine is checked, and has no effect where nothing is scarce', async (t) => {
   await using mesh = new TestMesh()
-  const pool = (await Factory.of(mesh, 1, [{ rationScarceItems: false }])).pool(0)
+  const pool = (await Factory.of(mesh, 1)).pool(0)
   pool.deposit(ORE, 10)
   for (const machine of ['', 7, 'x'.repeat(257)] as string[]) {
     const refusal = { code: 'INVALID_ARGUMENT', message: /machine: a name of 1 to 256 characters/ }
@@ -413,8 +417,10 @@ t.test('the name of a machine is checked, and has no effect without rationing', 
 
 t.test('the advice names a server that lacks rationing while others have it', async (t) => {
   await using mesh = new TestMesh()
-  const { nodes } = await Factory.of(mesh, 3, [{}, { rationScarceItems: false }])
+  const { nodes } = await Factory.of(mesh, 3)
   const protections = new Map(nodes.map((node, server) => [`s${server}`, protectionsOf(coreOf(node))]))
+  // A server of 0.10.0 may report this.
+  protections.set('s1', { ...protections.get('s1'), rationing: false })
   t.match(adviseProtections(protections), [
     { message: /s1 runs without rationing/, remedy: /ration_scarce_items/ },
   ])

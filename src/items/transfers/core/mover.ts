@@ -165,11 +165,9 @@ export class Mover implements RowHolder {
     const [entry] = changed
     changed.delete(entry!)
     if (changed.size === 0) this.changedSources.delete(source!)
-    const isEmptied = table.total(entry!) <= 0
-    if (isEmptied && ![...runs].some(({ rationer }) => rationer)) return 1
     const item = table.keyOf(entry!)
     for (const run of runs) {
-      if ((isEmptied && !run.rationer) || !run.route.matches(item)) continue
+      if (!run.route.matches(item)) continue
       run.mark(entry!)
       this.wake(run, nowUs)
     }

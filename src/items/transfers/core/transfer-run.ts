@@ -64,8 +64,8 @@ export interface MoverPorts {
    * Declares demand for rights, which attracts them as withdrawals do. It is repeated for as long as the items wait.
    */
   wanted(entry: EntryRow, amount: Quantity): void
-  /** The transfer's way to its share of scarce items. It is undefined without the option `rationScarceItems`. */
-  rationerOf?(transferId: string): TransferRationer | undefined
+  /** The transfer's way to its share of scarce items. */
+  rationerOf(transferId: string): TransferRationer
   /** Whether transfers lead that kind of item from one storage to another one. */
   leads(item: string, from: StoragePlace, to: StoragePlace): boolean
   /** Items were moved; `from` and `to` are the entries. `to` is undefined when it is in another partition. */
@@ -95,7 +95,7 @@ export class TransferRun {
   moved = 0n
   /** Whether the kind that was looked at last lacked space in the target. */
   isTargetFull = false
-  readonly rationer: TransferRationer | undefined
+  private readonly rationer: TransferRationer
   private readonly candidates: Candidates
   private readonly budget: TokenBucket
   private readonly backoff = new CycleBackoff()
@@ -112,7 +112,7 @@ export class TransferRun {
   ) {
     const { table } = ports.partition
     this.source = table.namespace(CellKind.counter, route.source)
-    this.rationer = ports.rationerOf?.(transferId)
+    this.rationer = ports.rationerOf(transferId)
     this.candidates = new Candidates(() => this.source.entries.values())
     const rate = budgetRate(route.rate)
     // The bucket starts empty, so that a change of owner allows no extra burst.
@@ -188,7 +188,7 @@ export class TransferRun {
   private take(entry: EntryRow, credit: number, nowUs: number, siblings: ReadonlySet<TransferRun>): number {
     const { available, partition, wanted } = this.ports
     const total = this.surplus(entry)
-    if (total < 0 || (total <= 0 && !this.rationer)) return 0
+    if (total < 0) return 0
     const item = partition.table.keyOf(entry)
     if (!this.route.matches(item)) return 0
     // Even an emptied source is asked, since another machine may be taking all that is produced before this one sees any.
@@ -215,20 +215,20 @@ export class TransferRun {
         return 0
       }
       this.move(entry, item, amount, circles)
-      this.rationer?.took(entry, amount)
+      this.rationer.took(entry, amount)
       if (circles && total <= amount) this.backoff.expect(item, nowUs)
     }
     if (amount === due && total > due) this.candidates.mark(entry)
     if (amount < most) {
       this.candidates.wait(entry)
-      if (allowed === undefined || !this.rationer?.isDealt(entry)) wanted(entry, most - amount)
+      if (allowed === undefined || !this.rationer.isDealt(entry)) wanted(entry, most - amount)
     }
     return amount
   }
 
   /** The transfer's due of a kind, or undefined if it is not rationed. Items that only go round need no share. */
   private allowance(entry: EntryRow, item: string, credit: number): Quantity | undefined {
-    if (!this.rationer || this.circles(item)) return undefined
+    if (this.circles(item)) return undefined
     const appetite = this.route.fits?.(item, credit) ?? credit
     return appetite > 0 ? this.rationer.allowance(entry, appetite, 'any', this.route.leave) : 0
   }

@@ -9,8 +9,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
 export interface SettlementConditions {
   /** Without it, no rights are withheld. */
   readonly insertions?: InsertionsView | undefined
-  /** Undefined without the option `rationScarceItems`. */
-  readonly rationing?: RationingConditions | undefined
+  readonly rationing: RationingConditions
   /**
    * Whether this server is sure to have all of its own replica's writes. After a restart it may be running on an
    * older copy of its state, in which rights that look unspent were spent and withdrawals that look open were
@@ -67,6 +66,11 @@ export type Reachable = Pick<ReadonlySet<ReplicaId>, 'has'>
 
 /** The conditions of a mesh in which no server has lost state or changed incarnation. */
 export const ALL_CERTAIN: SettlementConditions = {
+  rationing: {
+    mayServe: () => true,
+    capacityOf: () => Number.POSITIVE_INFINITY,
+    reportOneOffs: () => undefined,
+  },
   isCertain: () => true,
   knowsFormer: () => true,
   isSuperseded: () => false,

@@ -104,8 +104,8 @@ export class Settlement implements RowHolder {
   readonly claims = new Claims()
   readonly withheld: WithheldRights
   private readonly deferred = new DeferredAsks()
-  /** Decides which machines get a scarce item. It is undefined without the option `rationScarceItems`. */
-  readonly rationing: Rationing | undefined
+  /** Decides which machines get a scarce item. */
+  readonly rationing: Rationing
 
   constructor(
     private readonly partition: Partition,
@@ -121,8 +121,8 @@ export class Settlement implements RowHolder {
     this.debts = new Debts(partition, entries, this.index, conditions, this.withheld)
     for (const item of this.index.items()) this.dirty.add(item)
     partition.table.holders.add(this)
-    this.rationing = conditions.rationing && new Rationing(this.rationingPorts(conditions.rationing))
-    if (this.rationing) partition.table.holders.add(this.rationing)
+    this.rationing = new Rationing(this.rationingPorts(conditions.rationing))
+    partition.table.holders.add(this.rationing)
   }
 
   private rationingPorts({ capacityOf, mayServe, reportOneOffs }: RationingConditions): RationingPorts {
@@ -153,7 +153,7 @@ export class Settlement implements RowHolder {
   /** Call it when another settlement takes over the partition. */
   abandon(): void {
     this.partition.table.holders.delete(this)
-    if (this.rationing) this.partition.table.holders.delete(this.rationing)
+    this.partition.table.holders.delete(this.rationing)
   }
 
   needs(entry: EntryRow): boolean {
@@ -248,7 +248,7 @@ export class Settlement implements RowHolder {
       ?.entries.get(place.item)
     if (entry === undefined) return
     if (this.claims.has(entry)) this.dirty.add(entry)
-    this.rationing?.freed(entry)
+    this.rationing.freed(entry)
   }
 
   /** The spendable rights that may also go to another server, which fresh deposits may not. */
@@ -276,7 +276,7 @@ export class Settlement implements RowHolder {
       this.reportIfSettledBefore(found.withdrawal, before)
     } else if (kind === CellKind.counter) {
       if (this.concernsAny(entry)) this.dirty.add(entry)
-      this.rationing?.changed(entry)
+      this.rationing.changed(entry)
     }
   }
 
@@ -292,9 +292,7 @@ export class Settlement implements RowHolder {
 
   /** Whether `run` or `takeEffects` would find anything. */
   get hasWork(): boolean {
-    return (
-      this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty || this.rationing?.hasWork === true
-    )
+    return this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty || this.rationing.hasWork
   }
 
   /** Whether any caller waits for rights or for an outcome. If not, the work can be left to the next tick. */
@@ -313,8 +311,8 @@ export class Settlement implements RowHolder {
       this.evaluate(entry, nowMs)
     }
     // Machines get what the waiting calls, here and elsewhere, have left.
-    this.rationing?.run(nowMs)
-    return this.rationing?.hasWork === true
+    this.rationing.run(nowMs)
+    return this.rationing.hasWork
   }
 
   /** Expires claims, retries requests and refills reserves. A slow sweep does not delay the refill after a withdrawal. */
@@ -326,7 +324,7 @@ export class Settlement implements RowHolder {
     for (const entry of this.claims.entries()) this.dirty.add(entry)
     for (const entry of this.entries.step(NAMES_PER_TICK)) this.dirty.add(entry)
     this.learnFromShortages(nowMs)
-    this.rationing?.tick(nowMs)
+    this.rationing.tick(nowMs)
     this.items.tick(nowMs, (entry, state) => {
       if (sweepsSlowly && this.conditions.isCertain()) this.refill(entry, state, nowMs)
     })
@@ -342,7 +340,7 @@ export class Settlement implements RowHolder {
     const { rationing } = this
     const entry = despiteDamage(() => this.index.itemEntry(ask))
     if (entry === undefined) return 'done'
-    if (ask.standing && rationing?.claimed(entry, from, ask, ask.standing, nowMs)) return 'done'
+    if (ask.standing && rationing.claimed(entry, from, ask, ask.standing, nowMs)) return 'done'
     const wanted = this.wantedBy(entry, from, ask)
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
     const rights = this.grantableFor(ask, entry)
@@ -351,11 +349,11 @@ export class Settlement implements RowHolder {
       this.queuedAhead(from, ask, entry, nowMs),
     )
     const spare = lesser(wanted, spareRights(ask.purpose, { rights, claimed, reserve }))
-    const amount = rationing ? lesser(spare, rationing.mostFor(entry, from, ask, wanted, nowMs)) : spare
+    const amount = lesser(spare, rationing.mostFor(entry, from, ask, wanted, nowMs))
     const mayGrant = amount > 0 && this.mayGrant(from, ask)
     if (mayGrant) {
       this.partition.own.grant(entry, from, amount)
-      rationing?.lent(entry, from, ask, amount, nowMs)
+      rationing.lent(entry, from, ask, amount, nowMs)
     }
     const poller = pollerOf(from, ask)
     if (poller && mayGrant) this.items.get(entry)?.queue?.remove(from)
@@ -397,7 +395,7 @@ export class Settlement implements RowHolder {
     const { conditions, partition } = this
     // For a request from before the stable point, the record of what was passed since then may be gone. A standing claim outlasts
     // many such points, and its level limits it where its target has become too generous.
-    const isCurrent = known >= partition.ownReplica.stableUpTo || (standing && this.rationing)
+    const isCurrent = known >= partition.ownReplica.stableUpTo || standing !== undefined
     if (!isCurrent || !partition.own.canGrant(asker)) return false
     return conditions.hasWritten(asker) && conditions.exchangesDeltasWith(asker)
   }
@@ -445,7 +443,7 @@ export class Settlement implements RowHolder {
     this.reports.received?.(from, answer)
     const entry = despiteDamage(() => this.index.itemEntry(answer))
     if (entry === undefined) return
-    this.rationing?.answered(entry, from, answer, nowMs)
+    this.rationing.answered(entry, from, answer, nowMs)
     this.items.get(entry)?.borrowing(answer.purpose).answered(from, answer, nowMs)
     if (this.concerns(entry)) this.evaluate(entry, nowMs)
   }
@@ -746,7 +744,7 @@ export class Settlement implements RowHolder {
   }
 
   private refill(entry: EntryRow, state: ItemState, nowMs: number): void {
-    if (this.rationing?.isDealt(entry, nowMs)) return
+    if (this.rationing.isDealt(entry, nowMs)) return
     if (state.demand.isBeyondSupply(this.entries.total(entry), this.partition.replicas().length, nowMs))
       return
     const rights = subtractQuantities(this.partition.own.rights(entry), this.withheld.unsaved(entry).failing)

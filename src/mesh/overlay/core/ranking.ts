@@ -42,14 +42,13 @@ export interface Ranking {
 
 /**
  * Returns undefined for a mesh that stays flat. Servers rank by seniority, so that a newcomer never displaces a hub
- * and sends its edges looking for another. With `sparesKeepers`, keepers follow the other lasting servers, because they already
+ * and sends its edges looking for another. Keepers follow the other lasting servers, because they already
  * take everybody's idle rights and ledger lines.
  */
 export function rank(
   members: ReadonlyMap<string, RankedRecord>,
   tiersAbove: number,
   isObserver: (server: string) => boolean,
-  sparesKeepers = false,
 ): Ranking | undefined {
   if (members.size <= tiersAbove) return undefined
   const all = [...members].map(([server, record]) => ({
@@ -69,8 +68,9 @@ export function rank(
     )
   const wishing = (wish: HubWish) =>
     seats.filter(({ record }) => record.hub === wish && record.address !== '')
-  const willing = wishing('auto')
-  if (sparesKeepers) willing.sort((left, right) => reluctanceOf(left.record) - reluctanceOf(right.record))
+  const willing = wishing('auto').sort(
+    (left, right) => reluctanceOf(left.record) - reluctanceOf(right.record),
+  )
   const hubs = [...wishing('prefer'), ...willing]
   if (hubs.length === 0) return undefined
   const hubCount = Math.min(MAX_HUBS, Math.max(MIN_HUBS, Math.ceil(Math.sqrt(members.size))))

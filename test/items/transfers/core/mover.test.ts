@@ -42,6 +42,11 @@ class Bench {
       partition: this.partition,
       available: (entry) => Number(own.rights(entry)) - this.reserved,
       wanted: (entry, amount) => this.wishes.push({ entry, amount: Number(amount) }),
+      rationerOf: () => ({
+        allowance: (_entry, amount) => amount,
+        isDealt: () => false,
+        took: () => undefined,
+      }),
       leads: (_item, from, to) => this.ways.get(from.storage) === to.storage,
       moved: (move) => {
         this.moves.push({ ...move, atUs: this.nowUs })

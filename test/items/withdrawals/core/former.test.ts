@@ -1,6 +1,9 @@
 import t from 'tap'
 import { Settlement } from '../../../../src/items/withdrawals/core/settlement.js'
-import type { SettlementConditions } from '../../../../src/items/withdrawals/core/settlement-conditions.js'
+import {
+  ALL_CERTAIN,
+  type SettlementConditions,
+} from '../../../../src/items/withdrawals/core/settlement-conditions.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
 import { Holder, NOW, PLACE } from './holder.js'
 
@@ -17,13 +20,10 @@ class Incarnation extends Holder {
     this.partition = partition
     const { conditions } = this
     const asked: SettlementConditions = {
+      ...ALL_CERTAIN,
       isCertain: () => conditions.certain,
       knowsFormer: () => conditions.knowsFormer,
       isSuperseded: (other) => conditions.superseded.has(other),
-      hasWritten: () => true,
-      knowsNames: () => true,
-      isHeldByAll: () => true,
-      exchangesDeltasWith: () => true,
       knowsGrants: () => conditions.knowsGrants,
     }
     this.settlement = new Settlement(partition, undefined, asked)

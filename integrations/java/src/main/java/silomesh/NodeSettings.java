@@ -52,9 +52,6 @@ record NodeSettings(Map<String, String> values) {
             # Set this on two or more servers that stay up, such as lobbies, so that a stop of another locks no items.
             #keeper=true
             #
-            # Set this on all servers, so that hoppers and other machines get even shares of a scarce item.
-            #ration_scarce_items=true
-            #
             # Set this on a server that is often off or thrown away, so that the others never need its vote.
             #role=member
             # With this too, backups and retirements do not wait for it while it is off. It then cannot start alone.

@@ -112,7 +112,7 @@ public final class Storage {
     }
 
     /**
-     * This storage with takes and withdrawals that are those of a machine. A node with {@code ration_scarce_items} gives each machine an
+     * This storage with takes and withdrawals that are those of a machine. The node gives each machine an
      * even share of a scarce item, after all players. Each machine of a scope needs a name of its own, which it keeps from call to call.
      */
     public Storage machine(String name) {
