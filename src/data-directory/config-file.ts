@@ -142,6 +142,10 @@ export function checkConfig(
   value: unknown,
   lines?: ReadonlyMap<string, number>,
 ): FileConfig {
+  if (Array.isArray(value))
+    throw new ConfigError(
+      `${configPath(dataDir)}: a JSON object with keys such as cluster_id expected, and not a list`,
+    )
   const result = v.safeParse(schema, withoutRemovedKeys(value))
   if (result.success) {
     nodeOptions(dataDir, result.output)

@@ -149,7 +149,9 @@ t.test('secrets and tokens work as people paste them', async (t) => {
       error: ignore,
       warn: (_: object, message: string) => warnings.push(message),
     }
-    await (await MeshNode.start({ clusterId: 'sky', serverId: 'b', secretFile, logger })).stop()
+    await (
+      await MeshNode.start({ clusterId: 'sky', serverId: 'b', secretFile, logger, durability: 'memory' })
+    ).stop()
     t.match(warnings[0], named)
   }
   const token = encodeToken({ cluster_id: 'sky', addresses: ['ws://127.0.0.1:1'], proof: secret })

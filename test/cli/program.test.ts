@@ -157,7 +157,7 @@ t.test('a config file is checked key by key', async (t) => {
     [{ ...good, heartbeat_interval_ms: 1 }, /heartbeat_interval_ms/],
     [{ ...good, durability: 'memory' }, /durability/],
     [{ ...good, peers: ['http://a:1'] }, /peers/],
-    [[good], /cluster_id/],
+    [[good], /a JSON object with keys such as cluster_id/],
   ]
   for (const [value, message] of bad) {
     t.throws(

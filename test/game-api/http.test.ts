@@ -24,6 +24,7 @@ const node = await MeshNode.start({
   secret: new Uint8Array(32),
   dataDir,
   found: true,
+  ledger: false,
 })
 const api = await serveGameApi(node, { port: 0 })
 const authorization = `Bearer ${readFileSync(api.tokenFile, 'utf8').trim()}`

@@ -6,7 +6,7 @@ import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
 export const DIAMOND = 'minecraft:diamond'
 export const STEVE = { by: 'player:steve' }
-export const MEMORY_ONLY = { dataDir: undefined } as unknown as TestNodeOptions
+export const MEMORY_ONLY = { dataDir: undefined, durability: 'memory' } as unknown as TestNodeOptions
 export const LIMIT = { timeoutMs: 5_000 }
 
 /** Three voters with ledgers, of which the named ones are keepers. Zones are members that come and go. */

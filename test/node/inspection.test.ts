@@ -58,7 +58,13 @@ async function publicObjects(node: MeshNode): Promise<Record<string, unknown>> {
 }
 
 t.test('no public object shows the secret or fails to print', async (t) => {
-  const node = await MeshNode.start({ clusterId: 'sky', serverId: 'a', secret: SECRET, ledger: {} })
+  const node = await MeshNode.start({
+    clusterId: 'sky',
+    serverId: 'a',
+    secret: SECRET,
+    durability: 'memory',
+    ledger: {},
+  })
   t.teardown(() => node.stop())
   const lines: string[] = []
   const logger = pino({}, { write: (line) => lines.push(line) })

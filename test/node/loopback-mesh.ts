@@ -32,6 +32,7 @@ export class LoopbackMesh {
       syncIntervalMs: 100,
       heartbeatIntervalMs: 100,
       rejoinGraceMs: 300,
+      ...(options.dataDir === undefined && { durability: 'memory' }),
       ...options,
     })
     this.running.add(node)

@@ -377,7 +377,7 @@ t.test('refused: wrong secret, other cluster, a name in use', async (t) => {
 })
 
 t.test('options are checked before anything happens', async (t) => {
-  const good: MeshNodeOptions = { clusterId: 'c', serverId: 's', secret: SECRET }
+  const good: MeshNodeOptions = { clusterId: 'c', serverId: 's', secret: SECRET, durability: 'memory' }
   const bad: object[] = [
     { clusterId: '' },
     { serverId: 'a b' },

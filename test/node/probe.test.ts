@@ -12,6 +12,7 @@ t.test('a node reports its group commits, and shows what it holds', async (t) =>
     clusterId: 'probed',
     serverId: 'one',
     secret: new Uint8Array(32).fill(1),
+    durability: 'memory',
     environment: { ...createRealEnvironment(), probe: { writesCommitted: (event) => commits.push(event) } },
   })
   t.teardown(() => node.stop())

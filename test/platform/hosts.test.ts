@@ -29,7 +29,7 @@ t.test(
     const program = `
     process.dlopen = () => { throw new Error('no build for this platform') }
     const { MemoryBackend, MeshNode } = await import(${moduleAt('index')})
-    const common = { clusterId: 'c', secret: new Uint8Array(32) }
+    const common = { clusterId: 'c', secret: new Uint8Array(32), durability: 'memory' }
     const backend = new MemoryBackend()
     const nodes = await Promise.all(['a', 'b'].map((serverId) => MeshNode.start({ ...common, serverId, backend })))
     while (nodes[0].status().links === 0) await new Promise((resolve) => setTimeout(resolve, 20))

@@ -9,7 +9,14 @@ import { SECRET } from '../node/loopback-mesh.js'
 const NOBODY = 'ws://127.0.0.1:1'
 
 const start = (serverId: string, options: Partial<MeshNodeOptions>) =>
-  MeshNode.start({ clusterId: 'test', serverId, secret: SECRET, heartbeatIntervalMs: 100, ...options })
+  MeshNode.start({
+    clusterId: 'test',
+    serverId,
+    secret: SECRET,
+    heartbeatIntervalMs: 100,
+    ...(options.dataDir === undefined && { durability: 'memory' }),
+    ...options,
+  })
 
 /** How a promise ended, as one word. */
 const outcome = (promise: Promise<unknown>) =>

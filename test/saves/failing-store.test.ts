@@ -248,7 +248,11 @@ t.test('the errors of a mesh without a founder name the option found', async (t)
 t.test('a store that loses writes, and a node without a disk, are reported', async (t) => {
   await using world = await carrierOnTwoServers()
   const { logger, warnings } = warningsOf()
-  const node = await world.mesh.start('third', { logger, dataDir: undefined as never })
+  const node = await world.mesh.start('third', {
+    logger,
+    dataDir: undefined as never,
+    durability: 'memory' as const,
+  })
   const { session } = await world.login(node, { write: () => undefined })
   await world.mesh.passUntil(session.close())
   t.match(warnings.join('\n'), /has no dataDir.*\n.*does not hold the last save of player:steve/)

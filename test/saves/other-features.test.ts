@@ -138,7 +138,7 @@ t.test('a server that has lost its journal does not vouch for a save', async (t)
   await using mesh = new TestMesh()
   const hub = await mesh.start('hub')
   const file = new SaveFile()
-  const memoryOnly = { dataDir: undefined as never }
+  const memoryOnly = { dataDir: undefined as never, durability: 'memory' as const }
   const steve = await mesh.passUntil(new Login(await mesh.start('game', memoryOnly), file).open())
   steve.deposit(10)
   await mesh.pass(5_000)

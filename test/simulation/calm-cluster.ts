@@ -27,6 +27,7 @@ export function calmCluster(
         clusterId: 'test',
         serverId: names[server]!,
         secret: new Uint8Array(32),
+        ...(optionsOf(server).dataDir === undefined && { durability: 'memory' }),
         ...optionsOf(server),
         environment,
       }),

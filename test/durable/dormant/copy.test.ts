@@ -214,7 +214,7 @@ t.test('damaged packs are refused with a clear message, and another source is tr
 t.test('a server loads by deltas if it has no disk, or if its only source never answers', async (t) => {
   const { mesh, a } = await source(t)
   const requests = t.capture(coreOf(a).gossip.lender, 'receive', () => undefined)
-  const diskless = await mesh.start('b', { dataDir: undefined } as never)
+  const diskless = await mesh.start('b', { dataDir: undefined, durability: 'memory' } as never)
   await mesh.passUntil(diskless.ready)
   t.equal(requests.calls.length, 0)
   await mesh.passUntil(diskless.stop())

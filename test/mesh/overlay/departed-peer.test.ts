@@ -7,12 +7,12 @@ t.test('with tiers, a configured peer is dialled again after its server has depa
   await using mesh = new TestMesh()
   const start = (host: string, options = {}) =>
     mesh.start(host, { tiersAbove: 2, found: false, listen: { host, port: 7000 }, ...options })
-  const first = await start('first', { dataDir: undefined })
+  const first = await start('first', { dataDir: undefined, durability: 'memory' })
   const others = [await start('a'), await start('b'), await start('c')]
   await mesh.pass(5_000)
   await mesh.passUntil(first.stop())
   await mesh.pass(20_000)
   t.ok(others.every((node) => coreOf(node).overlay.hasTiers))
-  const again = await start('first', { dataDir: undefined, peers: [] })
+  const again = await start('first', { dataDir: undefined, durability: 'memory', peers: [] })
   await until(() => again.status().links > 0, { mesh })
 })

@@ -53,7 +53,7 @@ export class LoggedMesh extends TestMesh {
   }
 }
 
-export const IN_MEMORY = { dataDir: undefined } as unknown as TestNodeOptions
+export const IN_MEMORY = { dataDir: undefined, durability: 'memory' } as unknown as TestNodeOptions
 
 export function linksOf(node: MeshNode): string[] {
   return [...coreOf(node).links.links.keys()].sort()

@@ -148,7 +148,7 @@ t.test('the comments of the types say the defaults of the table', async (t) => {
 })
 
 t.test('options that contradict each other are refused', async (t) => {
-  const given = { clusterId: 'c', serverId: 's', secret: new Uint8Array(16) }
+  const given = { clusterId: 'c', serverId: 's', secret: new Uint8Array(16), durability: 'memory' }
   const refused: [object, RegExp][] = [
     [{ secretFile: 'x' }, /exactly one of secret and secretFile/],
     [{ secret: new Uint8Array(15) }, /^secret: at least 16/],
@@ -189,9 +189,12 @@ t.test('no error about an option repeats a secret', async (t) => {
     [{ secret, backend: { type: 'redis', password: { file: text } } }, text],
     [{ secret, backend: { type: 'redis', password: { variable: text } } }, text],
   ] as const) {
-    const error = await MeshNode.start({ clusterId: 'c', serverId: 's', ...options } as never).catch(
-      (thrown) => thrown,
-    )
+    const error = await MeshNode.start({
+      clusterId: 'c',
+      serverId: 's',
+      durability: 'memory',
+      ...options,
+    } as never).catch((thrown) => thrown)
     t.strictSame(
       [error.code, inspect(error, { depth: 9 }).includes(hidden)],
       ['CONFIG_INVALID', false],

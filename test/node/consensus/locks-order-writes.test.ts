@@ -4,7 +4,7 @@ import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { meshAfter } from '../virtual-mesh.js'
 
-const MEMORY_ONLY = { dataDir: undefined } as unknown as TestNodeOptions
+const MEMORY_ONLY = { dataDir: undefined, durability: 'memory' } as unknown as TestNodeOptions
 const SOLD = new Uint8Array([1])
 
 const meshOf = (t: Test, names: string, options: TestNodeOptions = {}) => meshAfter(t, 8_000, names, options)

@@ -152,9 +152,9 @@ t.test('moves of a transfer are written down, both sides as one, by the server t
   t.equal((await linesOf(node)).length, moves.length + 2, 'and what the player brought')
 })
 
-t.test('without the option no ledger is kept, and bad bounds are refused', async (t) => {
+t.test('with ledger: false no ledger is kept, and bad bounds are refused', async (t) => {
   const mesh = new LoopbackMesh(t)
-  const node = await mesh.start('a')
+  const node = await mesh.start('a', { ledger: false })
   node.storage('vault').deposit(ITEM, 1, { by: 'player:steve' })
   t.throws(() => node.ledger.entries(), ConfigError)
   for (const ledger of [{ retentionMs: 0 }, { maxBytes: 10 }, { more: 1 }])

@@ -32,7 +32,7 @@ async function network(t: Test, way: Way, { isAlone = false, hasDisk = true, sta
     const own =
       machine === 'hub' || isAlone
         ? {}
-        : { role: 'member', standingReport, ...(!hasDisk && { dataDir: undefined }) }
+        : { role: 'member', standingReport, ...(!hasDisk && { dataDir: undefined, durability: 'memory' }) }
     return mesh.start(machine, {
       ...shared,
       ...own,

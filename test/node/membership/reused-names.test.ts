@@ -72,7 +72,7 @@ t.test('a member that has missed a departure accepts the next server of that nam
 
 t.test('a server can leave a mesh whose group has ended', async (t) => {
   await using mesh = new TestMesh()
-  const inMemory = { dataDir: undefined as never }
+  const inMemory = { dataDir: undefined as never, ephemeral: true }
   await mesh.start('hub', { ...inMemory, found: 'without-asking' })
   const leaving = await mesh.start('one', { role: 'member' })
   await mesh.start('two', { role: 'member' })

@@ -10,7 +10,7 @@ import { recommendedNetwork } from '../../saves/database.js'
 import { DIAMOND, inVault } from '../../saves/player.js'
 import { until } from '../../until.js'
 
-const withoutDisk: object = { dataDir: undefined }
+const withoutDisk: object = { dataDir: undefined, durability: 'memory' }
 const REFUSED = { code: 'LINK_REFUSED', message: /silo-mesh release mine/ }
 
 /** The server `mine` starts again with an empty directory, and reaches nobody at first. */
@@ -143,7 +143,7 @@ t.test('a second process of its name does not stop a server that has no peers', 
   }
   const warnings: string[] = []
   const environment = { ...createRealEnvironment(), warn: (text: string) => void warnings.push(text) }
-  await using copy = await MeshNode.start(common)
+  await using copy = await MeshNode.start({ ...common, durability: 'memory' })
   await using node = await MeshNode.start({
     ...common,
     dataDir: t.testdir(),

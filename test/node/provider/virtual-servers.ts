@@ -71,6 +71,7 @@ export class VirtualServers {
       node: {
         secret: new Uint8Array(32),
         peers,
+        ...(config.node?.dataDir === undefined && { durability: 'memory' }),
         ...first,
         ...config.node,
         environment: change(machine.start().environment),

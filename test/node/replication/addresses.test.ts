@@ -4,7 +4,7 @@ import { MeshNode } from '../../../src/node/mesh-node.js'
 
 const secret = new Uint8Array(32)
 const listen = { host: '127.0.0.1', port: 0 }
-const good: MeshNodeOptions = { clusterId: 'c', serverId: 's', secret }
+const good: MeshNodeOptions = { clusterId: 'c', serverId: 's', secret, durability: 'memory' }
 
 t.test('an address that nobody can dial is refused by name', async (t) => {
   const bad = [

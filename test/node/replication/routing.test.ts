@@ -45,7 +45,7 @@ t.test('requests cross a line of five servers', async (t) => {
 t.test(
   'a server that lost its replica hears from the far end what it had written, and claims it',
   async (t) => {
-    const memoryOnly = { dataDir: undefined } as unknown as TestNodeOptions
+    const memoryOnly = { dataDir: undefined, durability: 'memory' } as unknown as TestNodeOptions
     const { mesh, nodes } = await lineOf(t, 'abcd', (name) => (name === 'd' ? memoryOnly : {}))
     await mesh.passUntil(nodes[3]!.storage('vault').deposit('diamond', 10).reached('STRONG'))
     mesh.crash('d')

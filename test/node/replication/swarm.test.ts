@@ -11,7 +11,7 @@ t.test('two servers without any address find each other by the topic', async (t)
   t.teardown(() => nodes.close())
   const swarm = { topic, dht: [nodes.addresses[0]!] }
   const start = async (serverId: string, options: Partial<MeshNodeOptions> = {}) => {
-    const node = await MeshNode.start({ ...common, serverId, swarm, ...options })
+    const node = await MeshNode.start({ ...common, serverId, swarm, durability: 'memory', ...options })
     t.teardown(() => node.stop())
     return node
   }

@@ -151,7 +151,13 @@ t.test(
       t.equal(server.keptIds(), 0, 'its cell is gone')
     }
     for (const operationRetentionMs of [0, 499, 1_000.5, Number.POSITIVE_INFINITY]) {
-      const start = MeshNode.start({ clusterId: 'c', serverId: 's', secret: SECRET, operationRetentionMs })
+      const start = MeshNode.start({
+        clusterId: 'c',
+        serverId: 's',
+        secret: SECRET,
+        durability: 'memory',
+        operationRetentionMs,
+      })
       await t.rejects(start, { code: 'CONFIG_INVALID' }, String(operationRetentionMs))
     }
   },

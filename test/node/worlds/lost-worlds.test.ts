@@ -149,7 +149,7 @@ for (const writer of ['host', 'other', 'both, but the writes of the host have no
 const SECOND_HOSTS = {
   lasting: HOST,
   disposable: { disposable: true, retireAfterMs: 5_000, worlds: ['nether'] },
-  'memory-only': { ...HOST, dataDir: undefined as never },
+  'memory-only': { ...HOST, dataDir: undefined as never, durability: 'memory' as const },
 } as const
 
 for (const [kind, options] of Object.entries(SECOND_HOSTS))
