@@ -33,6 +33,13 @@ export type { Containers } from './node/api/containers.js'
 export type { MeshNodeOptions } from './node/config/config.js'
 export type { StopReport } from './node/lifecycle/shut-down.js'
 export { MeshNode } from './node/mesh-node.js'
+export {
+  customSaves,
+  type SaveDriver,
+  type SaveKey,
+  type SaveRecord,
+  type SaveSwap,
+} from './save-stores/custom-saves.js'
 export { folderSaves } from './save-stores/folder-saves.js'
 export { mariadbSaves } from './save-stores/mariadb-saves.js'
 export { memorySaves } from './save-stores/memory-saves.js'
@@ -364,13 +371,13 @@ export type {
 } from './saves/inventory/plain-inventory.js'
 export type { SessionStorageOptions, WaitOptions } from './saves/inventory/session-storage.js'
 export type {
+  FormerStore,
   NewSave,
   RequestedCopy,
   SaveApplyContext,
   SaveCallContext,
   SaveFailure,
   SaveMoment,
-  SaveOptions,
   SaveStore,
   SaveWriteContext,
   StoredSave,

@@ -1,6 +1,6 @@
 /**
- * Starts a game server. It assembles a node, its stores, its sessions and the operator's socket, all of
- * which the other entry points also offer one by one.
+ * Starts a game server. It assembles a node, its stores, its sessions and the operator's socket, all of which the
+ * other entry points also offer one by one.
  * @module silo-mesh/server
  */
 
@@ -92,7 +92,7 @@ export type { MeshNode } from './node/mesh-node.js'
 export type { InventoryChange } from './saves/core/save-correction.js'
 export type { ItemCounts } from './saves/inventory/plain-inventory.js'
 export { type SlotMapping, slotContainer } from './saves/inventory/slot-container.js'
-export type { SaveFailure, SaveStore } from './saves/save-options.js'
+export type { FormerStore, SaveFailure, SaveStore } from './saves/save-options.js'
 export type { SaveSession } from './saves/session/save-session.js'
 export type { Items, SaveDescription, SessionTuning } from './server/description.js'
 export {

@@ -7,7 +7,6 @@ import {
   folderSaves,
   type ItemCounts,
   MeshNode,
-  PLAYER_OPTIONS,
   type Position,
   plainInventory,
   SaveOwnerUnavailableError,
@@ -33,7 +32,7 @@ async function logIn(
   items: ItemCounts,
   options: { signal?: AbortSignal; ifOffline?: true } = {},
 ) {
-  const saving = { ...players.of(id), ...PLAYER_OPTIONS, ...plainInventory(items), ...options }
+  const saving = { ...players.of(id), ...plainInventory(items), ...options }
   return await node.saves.open({ player: id }, saving)
 }
 
@@ -63,8 +62,6 @@ async function loadChunk(world: string, name: string, hoppers: readonly Position
     { world: `${world}/${name}` },
     {
       ...chunks.of(`${world}/${name}`),
-      refuseOutdated: true,
-      autosaveMs: 30_000,
       inventory,
       snapshot: () => slots,
       apply: (saved) => {

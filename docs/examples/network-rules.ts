@@ -1,8 +1,9 @@
-import { type ItemCounts, type MeshNode, plainInventory, type SaveSession, type SaveStore } from 'silo-mesh'
+import { type FormerStore, type MeshNode, plainInventory, type SaveSession, type SaveStores } from 'silo-mesh'
 
-export async function moveIn(node: MeshNode, id: string, oldFile: SaveStore<ItemCounts>) {
-  const scope = { player: `${id}@${node.identity.serverId}` }
-  await using old = await node.saves.open(scope, { ...oldFile, ...plainInventory({}) })
+export async function moveIn(node: MeshNode, moved: SaveStores, id: string, oldFile: FormerStore) {
+  const player = `${id}@${node.identity.serverId}`
+  const store = { ...moved.of(player, { from: oldFile }), onlyMeshStore: false }
+  await using old = await node.saves.open({ player }, { ...store, ...plainInventory({}), ifOffline: true })
   old.storage(`mailbox:${id}`).insertAll()
 }
 

@@ -2,7 +2,7 @@ import { log } from 'node:console'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { MeshNode, saveFile } from 'silo-mesh'
+import { folderSaves, MeshNode, plainInventory } from 'silo-mesh'
 
 const directory = mkdtempSync(join(tmpdir(), 'saves-'))
 const start = (serverId: string, peers: string[]) =>
@@ -16,21 +16,12 @@ const start = (serverId: string, peers: string[]) =>
     peers,
   })
 
+const players = folderSaves(join(directory, 'players'))
+
 async function logIn(node: MeshNode, name: string) {
-  const player = { diamonds: 0 }
-  const session = await node.saves.open<{ diamonds: number }>(
-    { player: name },
-    {
-      ...saveFile(join(directory, `${name}.json`)),
-      refuseOutdated: true,
-      apply: (state) => Object.assign(player, state ?? { diamonds: 64 }),
-      correct: (corrections) => {
-        for (const { amount } of corrections) player.diamonds += Number(amount)
-      },
-      snapshot: () => ({ ...player }),
-    },
-  )
-  return { player, session }
+  const items = { diamond: 64 }
+  const session = await node.saves.open({ player: name }, { ...players.of(name), ...plainInventory(items) })
+  return { items, session }
 }
 
 const hub = await start('hub', [])
@@ -40,18 +31,18 @@ await mine.ready
 // A synchronous operation passes the session's scope and changes the player in the same turn.
 let steve = await logIn(mine, 'steve')
 mine.storage('vault').deposit('diamond', 24, { scope: steve.session.scope })
-steve.player.diamonds -= 24
+steve.items.diamond -= 24
 
 // An asynchronous one goes through run(), so that no save falls between its two halves.
 await steve.session.run(async (scope) => {
   const { amount } = await mine.storage('vault').withdraw('diamond', 4, { mode: 'backed', scope })
-  steve.player.diamonds += Number(amount)
+  steve.items.diamond += Number(amount)
 })
 
 // Logging in elsewhere closes the first session.
 steve = await logIn(hub, 'steve')
 const inVault = await hub.storage('vault').read('diamond', { level: 'STRONG' })
-log('steve has', steve.player.diamonds, 'and the vault', inVault)
+log('steve has', steve.items.diamond, 'and the vault', inVault)
 
 await Promise.all([mine.stop(), hub.stop()])
 rmSync(directory, { recursive: true })

@@ -52,7 +52,6 @@ function openChunk(world: string, options: OpenOptions) {
     {
       ...chunks.of(world),
       ...options,
-      refuseOutdated: true,
       inventory,
       snapshot: () => slots,
       apply: (saved) => {

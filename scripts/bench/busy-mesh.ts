@@ -8,7 +8,6 @@ import {
   type SaveSession,
   type SaveStores,
 } from '../../src/index.js'
-import { lendSaves } from '../../src/node/access/lend-saves.js'
 import { coreOf } from '../../src/node/internals.js'
 import { type JointSave, jointSaveOf, withJointSave } from '../../src/saves/groups/joint-store.js'
 import {
@@ -46,7 +45,6 @@ export class MeshContender implements Contender {
     private readonly onHopper?: (container: object) => void,
   ) {
     this.server = node.identity.serverId
-    lendSaves(coreOf(node), () => Promise.reject(new Error('this game leaves no save to reconcile')))
   }
 
   /** In a network that has run for a while, the keepers hold the rights to all that is not in use. */

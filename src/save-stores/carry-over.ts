@@ -8,11 +8,11 @@ import { SaveDamagedError } from '../base/model/errors.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { MOVED } from '../saves/core/save-mark.js'
 import type { StoreLabel } from '../saves/core/store-uses.js'
-import type { SaveStore, StoredSave } from '../saves/save-options.js'
+import type { FormerStore, StoredSave } from '../saves/save-options.js'
 import { DELETED, isMoved, type ReadContext, type SaveSlot } from './save-slot.js'
 
 interface FormerSave {
-  readonly store: SaveStore<unknown>
+  readonly store: FormerStore
   readonly save: StoredSave<unknown>
 }
 
@@ -34,7 +34,7 @@ export class StrandedSaveError extends SaveDamagedError {
  * only of one that still has the save, so that it can be forgotten once all saves have moved.
  */
 async function* formerSaves(
-  stores: readonly SaveStore<unknown>[],
+  stores: readonly FormerStore[],
   { identified, signal }: Omit<ReadContext, 'needsPrimary'>,
 ): AsyncIterable<FormerSave> {
   for (const store of stores) {
@@ -52,10 +52,7 @@ async function* formerSaves(
 }
 
 /** Returns the label of a former store, if that has one and its save has not moved. */
-export async function findUnmoved(
-  from: SaveStore<unknown>,
-  signal: AbortSignal,
-): Promise<StoreLabel | undefined> {
+export async function findUnmoved(from: FormerStore, signal: AbortSignal): Promise<StoreLabel | undefined> {
   const labels: StoreLabel[] = []
   for await (const _ of formerSaves([from], { signal, identified: (label) => void labels.push(label) })) break
   return labels[0]
@@ -66,11 +63,7 @@ export async function findUnmoved(
  * save keeps its mark, so one that a crash left open is reconciled as usual. Servers that race to move it all expect the
  * same in the slot, and so only one wins.
  */
-export function carryingOver(
-  id: string,
-  slot: SaveSlot,
-  formerStores: readonly SaveStore<unknown>[],
-): SaveSlot {
+export function carryingOver(id: string, slot: SaveSlot, formerStores: readonly FormerStore[]): SaveSlot {
   let isFilled = false
 
   async function readSlot(context: ReadContext): Promise<StoredSave<unknown> | undefined> {

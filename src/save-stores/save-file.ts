@@ -10,10 +10,8 @@ import { encodeSaveFile, parseSaveFile, readSaveFile } from './save-format.js'
 import type { AnyStateStore } from './save-stores.js'
 
 /**
- * Keeps a save in a JSON file; spread the result into the options of `Saves.open()`. A write replaces the file
- * atomically, is on disk before it resolves, and creates missing directories. A file that holds the game's own JSON
- * object, without a mark, loads as its state. A player who changes servers needs a path
- * that all of them share. Unlike `folderSaves`, it does not compare and swap.
+ * A save in a JSON file, as the `from` of a store that carries it over. It cannot be the store of a session, because it does not
+ * compare and swap. A file that holds the game's own JSON object, without a mark, loads as its state.
  * @throws InvalidArgumentError
  */
 export function saveFile(path: string): AnyStateStore<[]> {

@@ -5,10 +5,11 @@ import { strictJson } from '../base/util/strict-json.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import type { OpenedStore, ProbedStore, StoreTokens } from '../saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../saves/groups/joint-store.js'
+import { shelve } from '../saves/offline/lent-stores.js'
 import type {
+  FormerStore,
   NewSave,
   SaveCallContext,
-  SaveStore,
   SaveWriteContext,
   StoredSave,
 } from '../saves/save-options.js'
@@ -57,7 +58,7 @@ export interface SaveStoreOptions {
    * Where the game used to keep this save, such as `saveFile(path)`. That save is loaded while the new store has none. The
    * first write then labels it as moved, so that a server which still uses it refuses the login.
    */
-  readonly from?: SaveStore<unknown> | undefined
+  readonly from?: FormerStore | undefined
 }
 
 /** Many saves in one table, in one folder or in memory. Make it once, when the game starts. */
@@ -104,7 +105,7 @@ interface StoreKind extends Originals {
   readonly retention: Retention | undefined
   list(signal: AbortSignal, withStates: boolean): AsyncIterable<ListedSave> | Iterable<ListedSave>
   /** Where to look for a save to carry over, if the game names no `from`. */
-  formerStoresOf?(id: string): SaveStore<unknown>[]
+  formerStoresOf?(id: string): FormerStore[]
 }
 
 const PROBED = new WeakMap<ArchivingSaveStores, ProbedStore>()
@@ -126,7 +127,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       if (!isMoved(save)) yield save
     }
   }
-  const slotWith = (id: string, formerStores: readonly SaveStore<unknown>[]) =>
+  const slotWith = (id: string, formerStores: readonly FormerStore[]) =>
     formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
   const stores: ArchivingSaveStores = {
     of(id, options = {}) {
@@ -145,7 +146,8 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       })
       const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
       const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
-      return { ...store, write: withJointSave(store.write, { ...kind.jointOf(id), stored }) }
+      withJointSave(store.write, { ...kind.jointOf(id), stored })
+      return shelve(store, { id, of: stores.of })
     },
     async *list(options = {}) {
       for await (const { id } of present('list', options, false)) yield id
@@ -218,7 +220,7 @@ function unlessDamaged({ mark, state }: ListedSave): StoredSave<unknown> | undef
   }
 }
 
-function checkFrom(caller: string, { from }: SaveStoreOptions): SaveStore<unknown> | undefined {
+function checkFrom(caller: string, { from }: SaveStoreOptions): FormerStore | undefined {
   if (from !== undefined && (typeof from?.read !== 'function' || typeof from.write !== 'function'))
     throw new InvalidArgumentError(`${caller}: from must be the store of one save, such as saveFile(path)`)
   return from

@@ -2,28 +2,27 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
 import { TAKE_OVER_AFTER_MS, TAKE_OVER_SILENT_AFTER_MS } from '../base/model/timings.js'
+import type { CheckpointScope } from '../durable/checkpoints/scope.js'
 import { type Container, checkContainer } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
-import type { InventoryChange, SaveCorrection, SaveReconciliation } from './core/save-correction.js'
+import type { InventoryChange, SaveReconciliation } from './core/save-correction.js'
 import type { OpenedStore } from './core/store-uses.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
+const WORLD_AUTOSAVE_MS = 30_000
 
 /**
- * The options that a player's session should have. Spread them into the options of `Saves.open()`. A player can then log in
- * two seconds after a server's crash, a server that only lags keeps its saves for a minute, an older copy of a save is refused,
- * and a crash undoes at most five seconds of other play.
+ * The defaults of a player's session. A player can log in two seconds after a server's crash, a server that only lags keeps its
+ * saves for a minute, and a crash undoes at most five seconds of other play.
  */
 export const PLAYER_OPTIONS: Readonly<{
   takeOverAfterMs: number
   takeOverSilentAfterMs: number
-  refuseOutdated: boolean
   autosaveMs: number
 }> = Object.freeze({
   takeOverAfterMs: TAKE_OVER_AFTER_MS,
   takeOverSilentAfterMs: TAKE_OVER_SILENT_AFTER_MS,
-  refuseOutdated: true,
   autosaveMs: 5_000,
 })
 
@@ -43,10 +42,7 @@ export interface NewSave<State> extends StoredSave<State> {
 
 /** The context that every asynchronous callback receives. */
 export interface SaveCallContext {
-  /**
-   * Fires when the session has stopped waiting for this call. For a `write` that does not compare and swap it fires only
-   * when the node has stopped, because the session has to learn when such a write is really over.
-   */
+  /** Fires when the session has stopped waiting for this call. */
   readonly signal: AbortSignal
 }
 
@@ -70,8 +66,8 @@ export interface SaveApplyContext extends SaveCallContext {
 /** The context of `write`. */
 export interface SaveWriteContext {
   /**
-   * The mark of the stored save that this write replaces, or null if there is none. A store that can compare and swap
-   * should throw when it holds another mark, which rules out two servers opening one save at the same instant.
+   * The mark of the stored save that this write replaces, or null if there is none. The write must have no effect, and throw,
+   * if the store holds another mark. That rules out two servers opening one save at the same instant.
    */
   readonly replaces: string | null
   /** When the state was captured, for a store that keeps earlier saves. It is absent if the write stores an old state again. */
@@ -96,8 +92,8 @@ export interface RequestedCopy extends NewSave<unknown> {
   readonly timeMs: number
 }
 
-/** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */
-export interface SaveStore<State> {
+/** Where a game used to keep a save, such as `saveFile(path)`. Unlike the store of a session, it need not compare and swap. */
+export interface FormerStore<State = unknown> {
   /**
    * Reads the stored save, or returns undefined if there is none. It must see the latest completed write of any server
    * and have no side effects, because it is called several times while opening, and around writes. A
@@ -105,17 +101,21 @@ export interface SaveStore<State> {
    */
   read(context: SaveCallContext): StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
   /**
-   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. Unless the store
-   * compares and swaps, it must not reject while the write can still take effect. In a session with an inventory, treat
+   * Replaces the stored save atomically, and returns or resolves only when the new one is durable. Treat
    * `state` as opaque JSON: it is a `SaveEnvelope` around the game's state.
    */
   write(save: NewSave<State>, context: SaveWriteContext & SaveCallContext): unknown
-  /**
-   * Declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session can then get
-   * past a write that fails or never answers, by repeating it, and need not read before each write. A ConflictError tells the
-   * session that the write had no effect.
-   */
+  /** As `SaveStore.comparesAndSwaps`. */
   readonly comparesAndSwaps?: boolean | undefined
+}
+
+/** Where a save is kept. docs/guide/save-stores.md lists the stores of the package, such as `folderSaves(path).of(id)`. */
+export interface SaveStore<State> extends FormerStore<State> {
+  /**
+   * Must be true. It declares that `write` has no effect, and throws, unless the stored mark equals `replaces`. A session gets
+   * past a write that fails or never answers by repeating it. A ConflictError tells the session that the write had no effect.
+   */
+  readonly comparesAndSwaps: boolean
 }
 
 /** A save of an open session that has failed. See `SessionOptions.onSaveFailed`. */
@@ -133,20 +133,20 @@ export interface SaveFailure {
 /** The game's side of a save session, and the options of `Saves.open()`. */
 export interface SessionOptions<State> extends SaveStore<State> {
   /**
-   * The items that the save contains. With it the session moves both sides, and makes its own corrections. A save with
+   * The items that the save contains. The session moves both sides, and makes its own corrections. A save with
    * several containers, such as a chunk, gives a map of them by name; the game may add and remove entries at any time, and
    * a container that it removes moves nothing more.
    */
-  readonly inventory?: Container<Amount> | ReadonlyMap<string, Container<Amount>> | undefined
+  readonly inventory: Container<Amount> | ReadonlyMap<string, Container<Amount>>
   /**
    * The component that identifies a unique item while its other data changes, such as `'serial'`. A debt that finds no exact
-   * match then takes an item with the same id and the same value of this component, unless that holds other items. It needs an
-   * `inventory`. By default, and for items without the component, a debt takes only exact matches.
+   * match then takes an item with the same id and the same value of this component, unless that holds other items.
+   * By default, and for items without the component, a debt takes only exact matches.
    */
   readonly identityComponent?: string | undefined
   /**
    * The version of the game's state, a whole number that is stored with each save. The default is 0. A save of a later version is
-   * refused with SaveTooNewError. It needs an `inventory`.
+   * refused with SaveTooNewError.
    */
   readonly version?: number | undefined
   /** Also loads the saves of later versions up to this one, after their release was taken back. They are then saved under `version`. */
@@ -165,39 +165,32 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
   readonly apply: (state: State | undefined, context: SaveApplyContext) => unknown
   /**
-   * Returns the live state, synchronously. With an inventory it must include the items, and be data that JSON can hold; the
-   * session copies it at once, for the last time before `SaveSession.signal` fires. Without an inventory, or while a
-   * `SaveSession.run()` is in flight, it has to work until `SaveSession.close()` has settled. Without one it returns a copy.
+   * Returns the live state, synchronously. It must include the items, and be data that JSON can hold. The session copies it at once,
+   * for the last time before `SaveSession.signal` fires. While a `SaveSession.run()` is in flight, it has to work until
+   * `SaveSession.close()` has settled.
    */
   readonly snapshot: () => State
   /**
-   * Applies corrections to the live state, additions first. It is required without an inventory, and with one it leaves
-   * corrections and compensations to the game. It is called after `apply`, and only if there are any. They become part of
-   * the save that `open` writes, so they count once even if a crash makes the call happen again.
-   */
-  readonly correct?:
-    | ((corrections: readonly SaveCorrection[], context: SaveCallContext) => unknown)
-    | undefined
-  /**
-   * Saves at this interval, in milliseconds, until the session ends. A session with an inventory skips the write while
-   * nothing has changed, and that of a player also saves at once after it inserts items that its stored save lacks. By default
-   * only `save()` and `close()` save.
+   * Saves at this interval, in milliseconds, and skips the write while nothing has changed. A player's session also saves at once
+   * after it inserts items that its stored save lacks. The default is 5,000 for a player and 30,000 for a world. An explicit
+   * undefined leaves the saving to the game.
    */
   readonly autosaveMs?: number | undefined
   /**
    * Lets a player log in while the server that last had the save is away. If its process is known to have ended, `open` loads
-   * the stored save after so many milliseconds, and the session reconciles it when the server is back. 2,000 suits players. A
-   * server that is merely silent keeps the save for `takeOverSilentAfterMs`, which must not be shorter.
+   * the stored save after so many milliseconds, and the session reconciles it when the server is back.
+   * A server that is merely silent keeps the save for `takeOverSilentAfterMs`, which must not be shorter.
    *
-   * It needs an `inventory` and a store that compares and swaps, and applies to saves that were written with this option.
+   * The default is 2,000 for a player, and an explicit undefined turns take-over off. A world has none by default, because every
+   * move of a hopper would cause a save. It applies to saves that were written with this option.
    * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
    * provisional withdrawals and operation ids. `insert` has no options, and so never takes an id.
    */
   readonly takeOverAfterMs?: number | undefined
   /**
    * How long a server that may still be running keeps the save, in milliseconds. It may only lag, and a take-over would then
-   * double what the player has dropped or handed over there since the last save. 60,000 suits players. The time counts across
-   * logins, and one that reaches `timeoutMs` earlier rejects with SaveOwnerUnavailableError. By default the limit is
+   * double what the player has dropped or handed over there since the last save. The default is 60,000. The time counts across
+   * logins, and one that reaches `timeoutMs` earlier rejects with SaveOwnerUnavailableError. With an explicit undefined the limit is
    * `timeoutMs`, and every login succeeds.
    */
   readonly takeOverSilentAfterMs?: number | undefined
@@ -207,10 +200,9 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
   /**
-   * Is called when a save fails after the login, at most twice a second. With it, the game itself decides when to give up,
-   * unless a refused state holds up a deal or withheld insertions for ten seconds.
-   * The session stays open, and is saved again once the store is back or
-   * the game has repaired its state. A last snapshot that fails is taken once more when this callback has returned.
+   * Is called when a save fails after the login, at most twice a second. It only informs the game. An outage of the store ends no
+   * session, and a state that cannot be saved ends its session with SaveStateRefusedError unless the game repairs it within ten
+   * seconds. A last snapshot that fails is taken once more when this callback has returned.
    */
   readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined
   /**
@@ -226,7 +218,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly ifOffline?: boolean | undefined
   /**
    * Rejects with SaveInUseError while a game has a session of the save, on this server or another, instead of ending that session.
-   * Unlike `ifOffline`, it takes the save over after a crash, and goes before the operator's commands.
+   * A world always refuses while another server's game has it. Unlike `ifOffline`, it takes the save over after a crash, and goes before the operator's commands.
    */
   readonly refuseOnline?: boolean | undefined
   /**
@@ -237,29 +229,12 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly isLent?: boolean | undefined
   /** @internal `GameServer` has made the callbacks from a game's description. */
   readonly isDescribed?: boolean | undefined
-  /** @internal Ends the session with SaveStateRefusedError once its own state has been refused for `REPAIR_MS`. */
-  readonly endsIfRefused?: boolean | undefined
-  /** @internal If the state cannot be saved, the sessions that have an unstored deal with this one wait only `SHORT_REPAIR_MS`. */
-  readonly endsGroupSoon?: boolean | undefined
-  /** @internal Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
-  readonly refusesPlayed?: boolean | undefined
-  /** @internal Loads the save of a retired server as it is, like a session with take-over. */
-  readonly acceptsRetired?: boolean | undefined
-  /** @internal With `onlyMeshStore`, carries no save over from the store of another mesh until an operator allows that. */
-  readonly refusesForeignFormer?: boolean | undefined
+  /** @internal The session cannot see into the state, and stores it again under the version that it has loaded. */
+  readonly isOpaque?: boolean | undefined
   /**
-   * Rejects with SaveUnverifiableError if this server or the save's owner knows it to be an older copy, as after a restore of the game's
-   * store alone. By default such a save is loaded if it was closed or may be taken over, and `onReconciled` and an alert report it.
-   */
-  readonly refuseOutdated?: boolean | undefined
-  /**
-   * Rejects with SaveDamagedError if the store has no save although this server has unsaved moves for it, which means that the save is
-   * in another store. By default that is a first login, and makes those moves final.
-   */
-  readonly refuseMissing?: boolean | undefined
-  /**
-   * Rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its worlds. The first such
-   * login chooses that store, unless another mesh has it. Stores without an identity are not checked.
+   * By default a login rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its worlds.
+   * The first login chooses that store, unless another mesh has it. Stores without an identity are not checked. False is for servers
+   * that each have saves of their own.
    */
   readonly onlyMeshStore?: boolean | undefined
   /**
@@ -273,7 +248,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
    */
   readonly timeoutMs?: number | undefined
   /**
-   * How long one read or write of the store, or one call of `create`, `apply` or `correct`, may take, in milliseconds. The
+   * How long one read or write of the store, or one call of `create` or `apply`, may take, in milliseconds. The
    * default is 30,000, or `timeoutMs` if that is longer.
    */
   readonly callbackTimeoutMs?: number | undefined
@@ -281,33 +256,17 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The options of a session without an inventory, whose callbacks need no context. See `SessionOptions`. */
-export interface SaveOptions<State> {
-  /** As `SaveStore.read`. */
-  readonly read: () => StoredSave<State> | undefined | Promise<StoredSave<State> | undefined>
-  /** As `SaveStore.write`. */
-  readonly write: (save: NewSave<State>, context: SaveWriteContext) => unknown
-  /** As `SessionOptions.apply`. */
-  readonly apply: (state: State | undefined) => unknown
-  /** As `SessionOptions.correct`. */
-  readonly correct: (corrections: readonly SaveCorrection[]) => unknown
-  /** As `SessionOptions.snapshot`. */
-  readonly snapshot: () => State
-  /** As `SessionOptions.accept`. */
-  readonly accept?: string | undefined
-  /** As `SessionOptions.timeoutMs`. */
-  readonly timeoutMs?: number | undefined
-  /** As `SessionOptions.signal`. */
-  readonly signal?: AbortSignal | undefined
-}
-
 /** The options with their defaults. */
 export interface CheckedSaveOptions extends SessionOptions<unknown> {
   readonly timeoutMs: number
   readonly callbackTimeoutMs: number
+  /** Rejects with SaveInUseError if the game of another server has the save. Unlike `ifOffline`, it ends a lent session, and allows take-over. */
+  readonly refusesPlayed: boolean
+  /** Loads the save of a retired server as it is, like a session with take-over. */
+  readonly acceptsRetired: boolean
 }
 
-const NAMES: OptionNames<CheckedSaveOptions> = {
+const NAMES: OptionNames<SessionOptions<unknown>> = {
   read: true,
   write: true,
   comparesAndSwaps: true,
@@ -318,7 +277,6 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   deliverTo: true,
   onInventoryChanged: true,
   apply: true,
-  correct: true,
   snapshot: true,
   autosaveMs: true,
   takeOverAfterMs: true,
@@ -330,13 +288,7 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   refuseOnline: true,
   isLent: true,
   isDescribed: true,
-  endsIfRefused: true,
-  endsGroupSoon: true,
-  refusesPlayed: true,
-  acceptsRetired: true,
-  refusesForeignFormer: true,
-  refuseOutdated: true,
-  refuseMissing: true,
+  isOpaque: true,
   onlyMeshStore: true,
   accept: true,
   timeoutMs: true,
@@ -344,15 +296,35 @@ const NAMES: OptionNames<CheckedSaveOptions> = {
   signal: true,
 }
 
+/** The options that decide how promptly a save is stored, and who may load it. */
+type Protecting = Pick<
+  SessionOptions<unknown>,
+  'autosaveMs' | 'onlyMeshStore' | 'takeOverAfterMs' | 'takeOverSilentAfterMs'
+>
+
+/** Fills in the defaults of a player or a world. An explicit undefined turns a timer off, but only false admits any store. */
+export function withDefaults<Given extends Protecting>(isPlayer: boolean, given: Given): Given & Protecting {
+  const { autosaveMs, takeOverAfterMs } = PLAYER_OPTIONS
+  const timers: Protecting = isPlayer ? { autosaveMs, takeOverAfterMs } : { autosaveMs: WORLD_AUTOSAVE_MS }
+  const options = { ...timers, ...given, onlyMeshStore: given.onlyMeshStore ?? true }
+  if (options.takeOverAfterMs === undefined) return options
+  return { takeOverSilentAfterMs: Math.max(TAKE_OVER_SILENT_AFTER_MS, options.takeOverAfterMs), ...options }
+}
+
 /** @throws InvalidArgumentError */
-export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSaveOptions {
-  const options = given as CheckedSaveOptions
-  requireKnownOptions('saves.open', options, NAMES)
-  const { accept, autosaveMs, correct, inventory, takeOverAfterMs, maxUnsavedMs = takeOverAfterMs } = options
+export function checkSaveOptions<State>(
+  scope: CheckpointScope,
+  given: SessionOptions<State>,
+): CheckedSaveOptions {
+  requireKnownOptions('saves.open', given, NAMES)
+  const isPlayer = 'player' in scope
+  const options = withDefaults(isPlayer, given as SessionOptions<unknown>)
+  const { accept, autosaveMs, inventory, takeOverAfterMs, maxUnsavedMs = takeOverAfterMs } = options
   if (takeOverAfterMs !== undefined) checkTakeOver(options, takeOverAfterMs)
   else if (options.takeOverSilentAfterMs !== undefined)
     refuse('takeOverSilentAfterMs needs takeOverAfterMs, such as 2000, without which no save is taken over')
   const { timeoutMs = Math.max(DEFAULT_TIMEOUT_MS, takeOverAfterMs ?? 0) } = options
+  if (timeoutMs < (given.takeOverAfterMs ?? 0)) refuse('timeoutMs must not be less than takeOverAfterMs')
   const { callbackTimeoutMs = Math.max(timeoutMs, DEFAULT_CALLBACK_TIMEOUT_MS) } = options
   for (const name of ['read', 'write'] as const)
     if (typeof options[name] !== 'function')
@@ -361,11 +333,16 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
       )
   for (const name of ['apply', 'snapshot'] as const)
     if (typeof options[name] !== 'function') refuse(`${name} must be a function`)
-  if (typeof correct !== 'function' && (correct !== undefined || inventory === undefined))
-    refuse('correct must be a function, unless an inventory lets the session make corrections itself')
-  if (inventory !== undefined)
-    for (const container of inventory instanceof Map ? inventory.values() : [inventory])
-      checkContainer('saves.open: inventory', container)
+  if (options.comparesAndSwaps !== true)
+    refuse(
+      'the store must compare and swap, and declare that with comparesAndSwaps: true. Load the saves of any other store, such as saveFile(path), through folderSaves(folder).of(id, { from }); see docs/guide/save-stores.md',
+    )
+  if (inventory === undefined)
+    refuse(
+      'inventory is missing; ...plainInventory(counts) or slotContainer() makes one of the items in the state',
+    )
+  for (const container of inventory instanceof Map ? inventory.values() : [inventory])
+    checkContainer('saves.open: inventory', container)
   if (options.identityComponent !== undefined) checkIdentity(options)
   checkVersions(options)
   if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0)) refuse('timeoutMs must be a number of 0 or more')
@@ -375,64 +352,40 @@ export function checkSaveOptions<State>(given: SessionOptions<State>): CheckedSa
   for (const name of ['deliverTo', 'onInventoryChanged', 'onReconciled', 'onSaveFailed'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'function')
       refuse(`${name} must be a function`)
-  for (const name of [
-    'comparesAndSwaps',
-    'ifOffline',
-    'onlyMeshStore',
-    'refuseMissing',
-    'refuseOnline',
-    'refuseOutdated',
-  ] as const)
+  for (const name of ['ifOffline', 'onlyMeshStore', 'refuseOnline'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       refuse(`${name} must be true or false`)
   if (options.signal && typeof options.signal.addEventListener !== 'function')
     refuse('signal must be an AbortSignal, such as controller.signal')
   if (accept !== undefined && typeof accept !== 'string')
     refuse('accept must be the mark of the error that refused the save')
-  const refusesPlayed = options.refusesPlayed || options.refuseOnline
-  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs, refusesPlayed }
+  const refusesPlayed = !isPlayer || options.refuseOnline === true
+  // A game that opens its sessions by hand decides about such a save with `accept`.
+  const acceptsRetired = !isPlayer && options.isDescribed === true
+  return { ...options, timeoutMs, callbackTimeoutMs, maxUnsavedMs, refusesPlayed, acceptsRetired }
 }
 
-function checkVersions({ acceptUpToVersion = 0, inventory, version = 0 }: SessionOptions<unknown>): void {
+function checkVersions({ acceptUpToVersion = 0, version = 0 }: SessionOptions<unknown>): void {
   for (const [name, value] of Object.entries({ version, acceptUpToVersion }))
     if (!(Number.isSafeInteger(value) && value >= 0))
       refuse(`${name} must be a whole number from 0 on, such as 2`)
-  if (version > 0 && inventory === undefined)
-    refuse('version needs an inventory, without which the state is stored as it is')
 }
 
-function checkIdentity({ identityComponent, inventory }: SessionOptions<unknown>): void {
+function checkIdentity({ identityComponent }: SessionOptions<unknown>): void {
   if (typeof identityComponent !== 'string' || !/^([^\s:]+:)?[^\s.]+$/.test(identityComponent))
     refuse(
       "identityComponent must be the name of a component at the top level of an item's data, such as 'serial', and not a path",
     )
-  if (inventory === undefined)
-    refuse('identityComponent needs an inventory, from which debts take their items')
 }
 
 function checkTakeOver(options: SessionOptions<unknown>, afterMs: number): void {
-  const {
-    comparesAndSwaps,
-    correct,
-    inventory,
-    takeOverSilentAfterMs = afterMs,
-    timeoutMs = afterMs,
-  } = options
+  const { takeOverSilentAfterMs = afterMs } = options
   if (!(Number.isFinite(afterMs) && afterMs > 0))
     refuse('takeOverAfterMs must be a number of milliseconds above 0, such as 2000')
-  if (inventory === undefined || correct !== undefined)
-    refuse(
-      'takeOverAfterMs needs an inventory and no correct(), because the session makes corrections during play; onReconciled reports them',
-    )
-  if (comparesAndSwaps !== true)
-    refuse(
-      'takeOverAfterMs needs a store that compares and swaps, which saveFile() does not; docs/guide/save-stores.md lists those of the package',
-    )
   if (!(Number.isFinite(takeOverSilentAfterMs) && takeOverSilentAfterMs >= afterMs))
     refuse(
       'takeOverSilentAfterMs must be a number of milliseconds of at least takeOverAfterMs, such as 60000',
     )
-  if (timeoutMs < afterMs) refuse('timeoutMs must not be less than takeOverAfterMs')
 }
 
 function refuse(problem: string): never {

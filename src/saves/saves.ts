@@ -63,7 +63,6 @@ export class Saves {
   readonly #groups: SaveGroups
   readonly #owner: SaveOwner
   readonly #channel: HandoverChannel
-  #hasWarnedOfRun = false
 
   /** @internal */
   constructor(parts: SaveParts) {
@@ -94,7 +93,8 @@ export class Saves {
    * Loads a player or world on this server. It reads the stored save and, unless that was closed cleanly, has the server
    * that wrote it end its session and undo the operations since. It then calls `apply`, corrects the inventory by what
    * could not be undone, and writes a first save that names this server. An earlier session of the scope, on this server
-   * or another, is closed. After a restart, a login first waits up to five seconds for a majority of the voters, and with
+   * or another, is closed, but a world that another server's game has is refused. A server with a new data directory first waits
+   * up to ten seconds until it has met its mesh. After a restart, a login first waits up to five seconds for a majority of the voters, and with
    * `standingReport` for as long as that takes.
    *
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
@@ -221,16 +221,14 @@ export class Saves {
     return settleSave(this.#parts, this.#owner, scopeKey(scope))
   }
 
-  /** @internal Warns once if an awaited call of `node.storage()` uses a session's scope outside `session.run()`. */
+  /** @internal Throws if an awaited call of `node.storage()` uses a session's scope outside `session.run()`. */
   awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
-    if (this.#hasWarnedOfRun || this.sessions.all.size === 0) return
+    if (this.sessions.all.size === 0) return
     const session = this.sessions.all.get(scopeKeys(scope)[0]!)
     if (!session?.isOpen || session.isInsideRun) return
-    this.#hasWarnedOfRun = true
-    this.#parts.alert(
-      { scope: session.key },
-      `${call}() has the scope of ${session.key} but is outside session.run(), so a save can fall between its write and ` +
-        "the game's side, and a crash then doubles or loses the items. Use session.storage(), or call it inside session.run()",
+    throw new InvalidArgumentError(
+      `${call}() has the scope of ${session.key} but is outside session.run(), so a save could fall between its write and ` +
+        "the game's side, and a crash would then double or lose the items. Use session.storage(), or call it inside session.run()",
     )
   }
 

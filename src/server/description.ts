@@ -8,9 +8,9 @@ import type { ArchivingSaveStores } from '../save-stores/save-stores.js'
 import { type ItemCounts, plainInventory } from '../saves/inventory/plain-inventory.js'
 import {
   checkSaveOptions,
-  PLAYER_OPTIONS,
-  type SaveStore,
+  type FormerStore,
   type SessionOptions,
+  withDefaults,
 } from '../saves/save-options.js'
 
 /** Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container such as `slotContainer` makes. */
@@ -56,14 +56,14 @@ export interface SaveDescription<State> {
   /** The component that identifies a unique item while its other data changes, such as `'serial'`. */
   readonly identityComponent?: string | undefined
   /**
-   * The table or subfolder in `saves`, or a store of the package. The defaults are the tables `player_saves` and `chunk_saves`, and
+   * The table or subfolder in `saves`, or a store of the package, such as `customSaves` makes of a game's own. The defaults are the tables `player_saves` and `chunk_saves`, and
    * the folders `players` and `chunks`. A game whose saves silo-mesh already keeps names their place here. A table with
    * the game's own columns is no store, so read it in `create` (docs/guide/existing-game.md).
    */
   readonly store?: string | ArchivingSaveStores | undefined
   /** Returns the former store of a save, such as `folderSaves(path).of(id)`, from which it moves at its next load. */
-  from?(id: string): SaveStore<unknown>
-  /** Replaces the recommended options of a session. Undefined turns one off. */
+  from?(id: string): FormerStore
+  /** Replaces the defaults of a session. An explicit undefined turns a timer off. */
   readonly session?: SessionTuning | undefined
 }
 
@@ -74,8 +74,6 @@ export type SessionTuning = Pick<
   | 'callbackTimeoutMs'
   | 'maxUnsavedMs'
   | 'onlyMeshStore'
-  | 'refuseMissing'
-  | 'refuseOutdated'
   | 'takeOverAfterMs'
   | 'takeOverSilentAfterMs'
   | 'timeoutMs'
@@ -86,24 +84,15 @@ export const SESSION_TUNING: OptionNames<SessionTuning> = {
   callbackTimeoutMs: true,
   maxUnsavedMs: true,
   onlyMeshStore: true,
-  refuseMissing: true,
-  refuseOutdated: true,
   takeOverAfterMs: true,
   takeOverSilentAfterMs: true,
   timeoutMs: true,
 }
 
-const FOR_ALL = { onlyMeshStore: true, refuseMissing: true } as const
-const RECOMMENDED: Readonly<Record<'player' | 'chunk', SessionTuning>> = {
-  player: { ...FOR_ALL, ...PLAYER_OPTIONS },
-  // Only one server loads a chunk, and with take-over every move of a hopper would cause a save.
-  chunk: { ...FOR_ALL, refuseOutdated: true, autosaveMs: 30_000 },
-}
-
 /** The fields of a description that are options of its sessions. */
 type PassedOn = 'acceptUpToVersion' | 'identityComponent' | 'version'
 
-/** The recommended options of a session, with the changes that a description makes. */
+/** The defaults of a session, with the changes that a description makes. */
 export function tuningOf(
   what: 'player' | 'chunk',
   {
@@ -113,11 +102,7 @@ export function tuningOf(
     version,
   }: Pick<SaveDescription<unknown>, PassedOn | 'session'>,
 ): SessionTuning & Pick<SessionOptions<unknown>, PassedOn> {
-  const tuning = { ...RECOMMENDED[what], ...session, acceptUpToVersion, identityComponent, version }
-  // Turning take-over off also drops the recommended wait for a silent server, which is valid only with it.
-  return tuning.takeOverAfterMs === undefined
-    ? { ...tuning, takeOverSilentAfterMs: session?.takeOverSilentAfterMs }
-    : tuning
+  return withDefaults(what === 'player', { ...session, acceptUpToVersion, identityComponent, version })
 }
 
 /** @throws ConfigError, InvalidArgumentError */
@@ -149,6 +134,11 @@ export function checkDescription(what: 'player' | 'chunk', description: SaveDesc
     throw new ConfigError(
       `${what}: deliverTo must be a function that chooses among the inventories, such as () => ['bag']`,
     )
+  const { store } = description
+  if (store !== undefined && typeof store !== 'string' && typeof store?.of !== 'function')
+    throw new ConfigError(
+      `${what}: store must be the name of a table or folder, or the store of all saves; customSaves() makes one of your own database (docs/guide/save-stores.md)`,
+    )
   checkTuning(what, description)
 }
 
@@ -157,7 +147,11 @@ function checkTuning(what: 'player' | 'chunk', description: SaveDescription<unkn
   requireKnownOptions(`${what}.session`, description.session ?? {}, SESSION_TUNING)
   const store = { read: () => undefined, write: () => undefined, comparesAndSwaps: true }
   try {
-    checkSaveOptions({ ...store, ...plainInventory({}), ...tuningOf(what, description) })
+    checkSaveOptions(what === 'player' ? { player: what } : { world: what }, {
+      ...store,
+      ...plainInventory({}),
+      ...tuningOf(what, description),
+    })
   } catch (cause) {
     if (!(cause instanceof InvalidArgumentError)) throw cause
     throw new ConfigError(cause.message.replace('saves.open', what), { cause })

@@ -30,8 +30,6 @@ import { type SaveDescription, tuningOf } from './description.js'
 import { inventoryOf, type RoundLookup, stacksOf } from './live-inventory.js'
 import { RoundLookups } from './round-lookups.js'
 
-const FIRST_LINK_MS = 10_000
-
 /** What a game says about itself, whether it runs for real or in a `TestMesh`. */
 export interface GameOptions<Player, Chunk> {
   /** The game's players. */
@@ -304,7 +302,6 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const { observer } = this.#stores
     const id = 'player' in scope ? scope.player : scope.world
     const store = stores.of(id, { from: description.from?.(id) })
-    await this.#access.awaitFirstLink({ timeoutMs: FIRST_LINK_MS, signal: more.signal })
     let state: State | undefined
     const inventory = inventoryOf(description, () => state, this.#rounds)
     let failedWrite: { readonly error: unknown } | undefined
@@ -318,11 +315,6 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       write: withJointSave(write, jointSaveOf(store.write)),
       ...tuningOf(what, description),
       isDescribed: true,
-      endsIfRefused: !more.onSaveFailed,
-      endsGroupSoon: !more.onSaveFailed,
-      refusesPlayed: what === 'chunk',
-      refusesForeignFormer: true,
-      acceptsRetired: what === 'chunk',
       inventory,
       deliverTo: description.deliverTo && ((item, origin) => description.deliverTo!(state!, item, origin)),
       snapshot: () => {

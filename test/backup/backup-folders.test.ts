@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import t from 'tap'
 import { serveAdmin } from '../../src/admin.js'
-import { folderSaves, plainInventory, saveFile } from '../../src/index.js'
+import { folderSaves, memorySaves, plainInventory } from '../../src/index.js'
 import { silo } from '../cli/harness.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { gemsOn, smallGame } from './backup-game.js'
@@ -118,7 +118,7 @@ t.test('a backup needs every store that the mesh knows, and none that a restore 
   const [players, worlds] = [inFolder(mesh), inFolder(mesh, 'worlds')]
   const { backup, create, dataDir, node, rehearse } = await smallGame(mesh, players.stores)
   const chunks = folderSaves(join(worlds.flag, 'nether'))
-  const ownStore = saveFile(join(mesh.directory, 'own.json'))
+  const ownStore = memorySaves().of('end')
   for (const [world, store] of [
     ['nether/0', chunks.of('0')],
     ['end', ownStore],

@@ -164,7 +164,14 @@ t.test(
     const node = await mesh.start('a')
     const ignore = () => undefined
     const inventory = { contents: () => [], insert: () => 0, extract: () => 0 }
-    const callbacks = { read: ignore, write: ignore, apply: ignore, snapshot: () => 0, inventory }
+    const callbacks = {
+      read: ignore,
+      write: ignore,
+      comparesAndSwaps: true,
+      apply: ignore,
+      snapshot: () => 0,
+      inventory,
+    }
     const session = await mesh.passUntil(node.saves.open({ player: 'ann' }, callbacks))
     const roots = {
       MeshNode: node.constructor,

@@ -1,7 +1,7 @@
 /** The recipes of the manual as games for `testGame`. Their moves are the functions in docs/examples, which the manual prints. */
 
 import assert from 'node:assert/strict'
-import { type SaveEnvelope, SiloMeshError, type StoredSave, WorldPosition } from 'silo-mesh'
+import { SiloMeshError, type StoredSave, WorldPosition } from 'silo-mesh'
 import type { ItemCounts, LoadedChunk } from 'silo-mesh/server'
 import {
   type GameCounts,
@@ -18,6 +18,7 @@ import * as market from '../../docs/examples/market.js'
 import { limitedChest, moveIn } from '../../docs/examples/network-rules.js'
 import { breakStorageBlock, spillAgain } from '../../docs/examples/storage-block.js'
 import { buyDiamond, onClick, visitVault } from '../../docs/examples/storages.js'
+import { linkedSaves, memoryTable } from '../../src/save-stores/memory-saves.js'
 import { nonEmpty } from '../non-empty.js'
 
 export type Seeds = Pick<GameTest, 'onProgress' | 'seed' | 'seeds' | 'shrinkRuns'>
@@ -299,34 +300,35 @@ const accounts: Game = (seeds) =>
     },
   })
 
-type OldFile = StoredSave<ItemCounts | SaveEnvelope<ItemCounts>>
-
 /** Each server has a file for each of these players, which takes a moment to write. */
 const OLD_PLAYERS = Array.from({ length: 40 }, (_, index) => `old${index}`)
+
+const oldFiles = () =>
+  new Map<string, StoredSave<unknown>>(
+    ['s1', 's2'].flatMap((server) =>
+      OLD_PLAYERS.map((id) => [`${id}@${server}`, { state: { [EMERALD]: 7 }, mark: null }] as const),
+    ),
+  )
 
 const movingIn: Game = (seeds) =>
   testGame({
     ...seeds,
     game: gameWith({}),
     settleMs: 30_000,
-    shared: () =>
-      new Map<string, OldFile>(
-        ['s1', 's2'].flatMap((server) =>
-          OLD_PLAYERS.map((id) => [`${server}/${id}`, { state: { [EMERALD]: 7 }, mark: null }] as const),
-        ),
-      ),
+    shared: () => ({ files: oldFiles(), moved: memoryTable() }),
     // The debts of an old file are left out, because nobody would ever settle them.
-    itemsIn: (files) => ({
-      [EMERALD]: [...files.values()].reduce(
-        (sum, { state }) => sum + sumOf((state.state ?? state) as ItemCounts),
-        0,
-      ),
+    itemsIn: ({ files, moved }) => ({
+      [EMERALD]: [...files].reduce((sum, [id, file]) => {
+        const save = moved.saves.get(id)
+        return sum + sumOf(save ? JSON.parse(save.json).state : (file.state as ItemCounts))
+      }, 0),
     }),
-    async boot({ server, serverId, shared: files, sleep }) {
+    async boot({ server, serverId, shared: { files, moved }, sleep }) {
+      const store = linkedSaves(moved, (statement) => sleep(20).then(statement), {})
       const moveInNow = (id: string) =>
-        moveIn(server.node, id, {
-          read: () => files.get(`${serverId}/${id}`) as StoredSave<ItemCounts>,
-          write: (save) => sleep(40).then(() => files.set(`${serverId}/${id}`, save)),
+        moveIn(server.node, store, id, {
+          read: () => files.get(`${id}@${serverId}`),
+          write: (save) => sleep(40).then(() => files.set(`${id}@${serverId}`, save)),
         })
       const insist = (id: string): Promise<void> =>
         moveInNow(id).catch(() => sleep(1_000).then(() => insist(id)))

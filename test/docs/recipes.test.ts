@@ -1,6 +1,14 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ItemCounts, MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory, saveFile } from 'silo-mesh'
+import {
+  folderSaves,
+  type ItemCounts,
+  MeshNode,
+  memorySaves,
+  PLAYER_OPTIONS,
+  plainInventory,
+  saveFile,
+} from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 import t from 'tap'
 import { limitedChest, moveIn } from '../../docs/examples/network-rules.js'
@@ -25,6 +33,7 @@ t.test('moving in keeps the old inventory of every server, once, also after a fa
   writeFileSync(fileOf(lobby), JSON.stringify({ compass: 1, diamond: 2 }))
   writeFileSync(fileOf(survival), JSON.stringify({ diamond: 500 }))
 
+  const moved = folderSaves(join(directory, 'moved'))
   const open = survival.saves.open.bind(survival.saves)
   survival.saves.open = (scope, options) => {
     let writes = 0
@@ -34,11 +43,12 @@ t.test('moving in keeps the old inventory of every server, once, also after a fa
     }
     return open(scope, { ...options, write, callbackTimeoutMs: 200 })
   }
-  await t.rejects(moveIn(survival, 'steve', saveFile(fileOf(survival))))
+  await t.rejects(moveIn(survival, moved, 'steve', saveFile(fileOf(survival))))
   survival.saves.open = open
 
-  for (const node of [lobby, survival, survival, lobby]) await moveIn(node, 'steve', saveFile(fileOf(node)))
-  await moveIn(lobby, 'alex', saveFile(join(directory, 'none.json')))
+  for (const node of [lobby, survival, survival, lobby])
+    await moveIn(node, moved, 'steve', saveFile(fileOf(node)))
+  await moveIn(lobby, moved, 'alex', saveFile(join(directory, 'none.json')))
   const mailbox = await lobby.storage('mailbox:steve').readItems({ level: 'STRONG' })
   t.same(Object.fromEntries(mailbox.map(({ item, quantity }) => [item, quantity])), {
     'minecraft:compass': 1n,

@@ -282,8 +282,8 @@ t.test('a session in the process of the node keeps its scope', async (t) => {
   const player = playerAt(mesh, node)
   const saved = await player.logIn()
   const ignore = () => undefined
-  const callbacks = { read: ignore, write: ignore, apply: ignore, correct: ignore, snapshot: () => 0 }
-  await mesh.passUntil(node.saves.open(scope, callbacks))
+  const callbacks = { read: ignore, write: ignore, comparesAndSwaps: true, apply: ignore, snapshot: () => 0 }
+  await mesh.passUntil(node.saves.open(scope, { ...callbacks, inventory: new Map() }))
   await t.rejects(player.insert(saved, 1), { code: 'SCOPE_CLOSED' })
   t.match(await player.load(saved), { error: { code: 'CONFLICT' } })
 })

@@ -25,7 +25,7 @@ async function logIn(mesh: TestMesh, node: MeshNode, store: SaveStore<Items>, pl
   const bag = new Bag()
   const apply = (saved?: Items) => Object.assign(bag.items, saved ?? { [DIAMOND]: 64 })
   const options = { ...store, inventory: bag, snapshot: () => bag.items, apply, takeOverAfterMs: 2_000 }
-  const session = await mesh.passUntil(node.saves.open({ player }, { ...options, refuseOutdated: true }))
+  const session = await mesh.passUntil(node.saves.open({ player }, options))
   return { bag, session }
 }
 

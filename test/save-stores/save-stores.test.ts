@@ -18,7 +18,6 @@ const FIRST = { replaces: null }
 export function infersState(node: MeshNode): void {
   const game = { inventory: new Bag(), snapshot: () => ({ level: 1 }) }
   const scope = { player: 'steve' }
-  void node.saves.open(scope, { ...saveFile('steve.json'), ...game, apply: (saved) => saved?.level })
   void node.saves.open(scope, { ...memorySaves().of('steve'), ...game, apply: (saved) => saved?.level })
   // @ts-expect-error: the state has no such field.
   void node.saves.open(scope, { ...memorySaves().of('steve'), ...game, apply: (saved) => saved?.rank })

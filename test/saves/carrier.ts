@@ -7,7 +7,7 @@ import type {
   SessionOptions,
   StoredSave,
 } from '../../src/index.js'
-import { STEVE, twoServers } from './player.js'
+import { SAVED_BY_HAND, STEVE, twoServers } from './player.js'
 
 export const EMERALD = 'minecraft:emerald'
 export type Items = Record<string, number>
@@ -51,6 +51,7 @@ export async function carrierOnTwoServers() {
   const world = await twoServers()
   const row: Row = { writes: 0 }
   const optionsFor = (bag: Bag): SessionOptions<Items> => ({
+    ...SAVED_BY_HAND,
     read: () => row.stored as StoredSave<never> | undefined,
     write: (save) => {
       row.stored = save as never

@@ -48,7 +48,7 @@ export class Database {
   }
 }
 
-/** Three servers, and players with the options that the README recommends. A new player has 64 diamonds. */
+/** Three servers, and players with the default options. A new player has 64 diamonds. */
 export async function recommendedNetwork(common: TestNodeOptions = {}) {
   const mesh = new TestMesh()
   const database = new Database()
@@ -64,10 +64,6 @@ export async function recommendedNetwork(common: TestNodeOptions = {}) {
       { player },
       {
         ...database.of(player),
-        takeOverAfterMs: 2_000,
-        takeOverSilentAfterMs: 60_000,
-        refuseOutdated: true,
-        autosaveMs: 5_000,
         apply: (state) => {
           bag.items = { ...(state ?? { [DIAMOND]: 64 }) }
         },

@@ -10,26 +10,24 @@ const never = () => new Promise<never>(() => {})
 const QUICK = { callbackTimeoutMs: 1_000, timeoutMs: 2_000 }
 
 /** A store whose next write can be held back before or after it takes effect. */
-function stallable(row: Row, comparesAndSwaps: boolean) {
+function stallable(row: Row) {
   const control = {
     stall: undefined as 'before' | 'after' | undefined,
     resume: () => {},
-    signal: undefined as AbortSignal | undefined,
   }
-  const write: SessionOptions<Items>['write'] = async (save, { replaces, signal }) => {
+  const write: SessionOptions<Items>['write'] = async (save, { replaces }) => {
     const { stall } = control
     control.stall = undefined
     const wait = () =>
       new Promise<void>((resolve) => {
         control.resume = resolve
-        control.signal = signal
       })
     if (stall === 'before') await wait()
-    if (comparesAndSwaps && (row.stored?.mark ?? null) !== replaces) throw new Error('outdated')
+    if ((row.stored?.mark ?? null) !== replaces) throw new Error('outdated')
     row.stored = save as never
     if (stall === 'after') await wait()
   }
-  return { control, options: { ...QUICK, write, comparesAndSwaps } }
+  return { control, options: { ...QUICK, write } }
 }
 
 t.test('a read that fails or stalls fails its step, and the save is not overwritten', async (t) => {
@@ -65,33 +63,10 @@ t.test('a read that fails or stalls fails its step, and the save is not overwrit
   t.same(row.stored?.state.state, { [DIAMOND]: 60 }, 'the last save outlasts a short outage')
 })
 
-t.test('a stalled write holds its scope until it settles, and the last save follows it', async (t) => {
-  await using world = await carrierOnTwoServers()
-  const { game, hub, login, mesh, row } = world
-  const { control, options } = stallable(row, false)
-  const { session, vault } = await login(game, options)
-  vault.insert('diamond', 10)
-  control.stall = 'before'
-  const stalled = {
-    code: 'SAVE_WRITE_STALLED',
-    message: /No server can open the save until that call has settled/,
-  }
-  await t.rejects(mesh.passUntil(session.save()), stalled)
-  vault.insert('diamond', 5)
-  await t.rejects(mesh.passUntil(session.save()), stalled)
-  await t.rejects(mesh.passUntil(session.close()), stalled)
-  await t.rejects(login(hub, QUICK), { code: 'SAVE_OWNER_UNAVAILABLE', message: stalled.message })
-  await t.rejects(login(game, QUICK), stalled)
-  t.equal(inVault(hub), 15, 'nothing is undone')
-  t.notOk(control.signal?.aborted, 'no driver is told to give up a write that nothing can fence')
-  control.resume()
-  t.same([(await login(hub)).bag.items, inVault(hub)], [{ [DIAMOND]: 49 }, 15])
-})
-
 t.test('a store that compares and swaps gets past a stalled write', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
-  const { control, options } = stallable(row, true)
+  const { control, options } = stallable(row)
   const { session, vault } = await login(game, options)
   vault.insert('diamond', 10)
   control.stall = 'before'
@@ -106,7 +81,7 @@ t.test('a store that compares and swaps gets past a stalled write', async (t) =>
 t.test('a last save that was stored without an answer is not undone when the player moves on', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
-  const { control, options } = stallable(row, true)
+  const { control, options } = stallable(row)
   const { session, vault } = await login(game, options)
   vault.insert('diamond', 10)
   control.stall = 'after'
@@ -176,7 +151,7 @@ t.test('a stop ends a session whose write has stalled as a crash would, and list
   const { hub, login, mesh, row } = world
   const { logger, warnings } = warningsOf()
   let third = await mesh.start('third', { logger })
-  const { control, options } = stallable(row, false)
+  const { control, options } = stallable(row)
   const { vault } = await login(third, options)
   t.same(third.saves.unreconciled(), [{ scope: STEVE, isOpen: true }])
   vault.insert('diamond', 10)
@@ -217,17 +192,26 @@ t.test('a server that restarts alone loads its own saves', async (t) => {
   t.equal(vault.insert('diamond', 1).amount, 1n)
 })
 
-t.test('an awaited call with a scope warns once outside run', async (t) => {
+t.test('an awaited call with a scope is refused outside run', async (t) => {
   await using mesh = new TestMesh()
-  const { logger, warnings } = warningsOf()
-  const node = await mesh.start('a', { logger })
+  const node = await mesh.start('a')
   const { session } = await mesh.passUntil(new Login(node, new SaveFile()).open())
-  const take = () => node.storage('vault').take('diamond', 1, { scope: session.scope })
-  await mesh.passUntil(session.run(take))
-  t.same(warnings, [])
-  await mesh.passUntil(Promise.all([take(), take()]))
-  t.match(warnings, [/take\(\) has the scope of player:steve but is outside session\.run\(\)/])
-  t.equal(warnings.length, 1)
+  const [vault, { scope }] = [node.storage('vault'), session]
+  vault.deposit(DIAMOND, 9)
+  const calls = {
+    take: () => vault.take(DIAMOND, 1, { scope }),
+    withdraw: () => vault.withdraw(DIAMOND, 1, { scope, mode: 'backed' }),
+    borrowingBatch: () => vault.borrowingBatch([{ item: DIAMOND, withdraw: 1 }], { scope }),
+    drain: () => vault.drain({ scope }),
+  }
+  for (const [name, call] of Object.entries(calls))
+    await t.rejects(mesh.passUntil<unknown>(call()), {
+      code: 'INVALID_ARGUMENT',
+      message: new RegExp(`${name}\\(\\) has the scope of player:steve but is outside session\\.run`),
+    })
+  t.equal(inVault(node), 9)
+  await mesh.passUntil(session.run(calls.take))
+  t.equal(inVault(node), 8)
 })
 
 t.test('the errors of a mesh without a founder name the option found', async (t) => {
@@ -261,7 +245,7 @@ t.test('a store that loses writes, and a node without a disk, are reported', asy
 t.test('a last write whose connection was lost is repeated before anything is undone', async (t) => {
   await using world = await carrierOnTwoServers()
   const { game, hub, login, mesh, row } = world
-  const { options } = stallable(row, true)
+  const { options } = stallable(row)
   let commit: (() => unknown) | undefined
   let failures = 0
   const write: SessionOptions<Items>['write'] = (save, context) => {

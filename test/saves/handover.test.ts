@@ -5,7 +5,7 @@ import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 t.test('a first login is saved before the player can act', async (t) => {
   await using world = await twoServers()
   const steve = await world.login(world.game)
-  t.equal(world.file.stored?.state, 64)
+  t.equal(world.file.diamonds, 64)
   t.same(steve.session.scope, STEVE)
   t.same(steve.corrections, [])
 })

@@ -69,8 +69,6 @@ t.test('what a debt takes', async (t) => {
 
   for (const identityComponent of ['', ['serial'] as never])
     await t.rejects(world.login(world.game, { identityComponent }), /must be the name of a component/)
-  const bare = { ...IDENTITY, inventory: undefined, correct: () => undefined }
-  await t.rejects(world.login(world.game, bare), /identityComponent needs an inventory/)
 })
 
 t.test('a sword that was sold before a crash is taken back although it has worn since', async (t) => {

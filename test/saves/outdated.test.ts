@@ -9,14 +9,13 @@ for (const where of ['its owner, after a restart', 'the server that replaced it'
   t.test(`an outdated closed save is noticed by ${where}`, async (t) => {
     await using world = await carrierOnTwoServers()
     const { game, hub, login, mesh, row } = world
-    const strict = { refuseOutdated: true }
     let node = where.startsWith('its owner') ? game : hub
-    await mesh.passUntil((await login(game, strict)).session.close())
+    await mesh.passUntil((await login(game)).session.close())
     const old = row.stored!
     await t.rejects(
       login(node, { write: () => Promise.reject(new Error('a failed login replaces nothing')) }),
     )
-    await mesh.passUntil((await login(node, strict)).session.close())
+    await mesh.passUntil((await login(node)).session.close())
     if (node === game) {
       await mesh.pass(2_000)
       mesh.crash('game')
@@ -25,20 +24,14 @@ for (const where of ['its owner, after a restart', 'the server that replaced it'
     row.stored = old
     // Accepting all saves of its owner must not let an outdated one through.
     await mesh.passUntil(node.saves.acceptances.acceptAllOf('game', { timeoutMs: 30_000 }))
-    const refusal: SaveUnverifiableError = await login(node, strict).catch((error) => error)
+    const refusal: SaveUnverifiableError = await login(node).catch((error) => error)
     t.match(refusal, { code: 'SAVE_UNVERIFIABLE', message: /outdated copy/ })
     t.equal(row.stored, old)
 
     const outcomes: string[] = []
-    for (const options of [{}, { ...strict, accept: refusal.mark }]) {
-      row.stored = old
-      const { session } = await login(node, {
-        ...options,
-        onReconciled: ({ outcome }) => outcomes.push(outcome),
-      })
-      await mesh.passUntil(session.close())
-    }
-    t.strictSame(outcomes, ['outdated', 'outdated'])
+    await login(node, { accept: refusal.mark, onReconciled: ({ outcome }) => outcomes.push(outcome) })
+    await mesh.pass(1)
+    t.strictSame(outcomes, ['outdated'])
     const monitor = new Monitor(coreOf(node))
     const findings = judge(monitor.facts())
     monitor.stop()

@@ -1,13 +1,27 @@
-import type { MeshNode, SaveCorrection, SaveOptions, SaveSession, StoredSave } from '../../src/index.js'
+import type {
+  MeshNode,
+  SaveCorrection,
+  SaveEnvelope,
+  SaveSession,
+  SessionOptions,
+  StoredSave,
+} from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
 
 export const DIAMOND = 'minecraft:diamond'
 export const STEVE = { player: 'steve' }
 
+/** The options of a session in which the test decides when a save is written, and waits for an absent owner. */
+export const SAVED_BY_HAND = { comparesAndSwaps: true, takeOverAfterMs: undefined, autosaveMs: undefined }
+
 /** The place that all servers share for the save of one player. */
 export class SaveFile {
   stored: StoredSave<number> | undefined
   writes = 0
+
+  get diamonds(): number {
+    return (this.stored!.state as unknown as SaveEnvelope<number>).state
+  }
 }
 
 /** One login of a player, whose whole state is a number of diamonds. A new player has 64. */
@@ -22,16 +36,19 @@ export class Login {
     readonly file: SaveFile,
   ) {}
 
-  get callbacks(): SaveOptions<number> {
+  get callbacks(): SessionOptions<number> {
     return {
+      ...SAVED_BY_HAND,
       read: () => this.file.stored,
       apply: (state) => {
         this.diamonds = state ?? 64
       },
-      correct: (corrections) => {
-        this.corrections.push(...corrections)
-        for (const { amount, item } of corrections) if (item === DIAMOND) this.diamonds += Number(amount)
+      inventory: {
+        contents: () => [{ item: DIAMOND, amount: this.diamonds }],
+        insert: ({ key }, most) => this.add(key, most),
+        extract: ({ key }, most) => -this.add(key, -Math.min(most, this.diamonds)),
       },
+      onReconciled: ({ corrections }) => this.corrections.push(...corrections),
       snapshot: () => this.diamonds,
       write: (save) => {
         if (this.isFailing) throw new Error('the store is down')
@@ -41,7 +58,13 @@ export class Login {
     }
   }
 
-  async open(options: Partial<SaveOptions<number>> = {}): Promise<this> {
+  private add(item: string, amount: number): number {
+    if (item !== DIAMOND) return 0
+    this.diamonds += amount
+    return amount
+  }
+
+  async open(options: Partial<SessionOptions<number>> = {}): Promise<this> {
     this.session = await this.node.saves.open(STEVE, { ...this.callbacks, ...options })
     return this
   }
@@ -63,7 +86,7 @@ export async function twoServers() {
   await mesh.passUntil(game.ready)
   await mesh.pass(3_000)
   const file = new SaveFile()
-  const login = (node: MeshNode, options?: Partial<SaveOptions<number>>) =>
+  const login = (node: MeshNode, options?: Partial<SessionOptions<number>>) =>
     mesh.passUntil(new Login(node, file).open(options))
   return { mesh, hub, game, file, login, [Symbol.asyncDispose]: () => mesh.stop() }
 }

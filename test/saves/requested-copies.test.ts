@@ -199,21 +199,6 @@ t.test('a long reason is cut between characters, and a misuse is refused', async
   t.throws(() => bob.session.keepCopy('death'), { code: 'INVALID_ARGUMENT', message: /option keepEarlier/ })
 })
 
-t.test('a session without an inventory copies its state at once', async (t) => {
-  const state = { level: 3 }
-  const withoutTakeOver = { takeOverAfterMs: undefined, takeOverSilentAfterMs: undefined }
-  await using world = await playing({
-    ...withoutTakeOver,
-    inventory: undefined,
-    snapshot: () => state,
-    correct: () => {},
-  })
-  world.session.keepCopy('boss')
-  state.level = 2
-  await world.mesh.passUntil(world.session.close())
-  t.match(await world.store.earlier('ann'), [{ state: { level: 2 } }, { state: { level: 3 } }])
-})
-
 t.test('the players of startServer can ask for a copy', async (t) => {
   await using mesh = new TestMesh()
   const store = memorySaves({ keepEarlier: {} })

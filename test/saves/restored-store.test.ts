@@ -2,7 +2,7 @@ import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { carrierOnTwoServers } from './carrier.js'
 
-const STRICT = { refuseOutdated: true, comparesAndSwaps: true, takeOverAfterMs: 2_000 }
+const STRICT = { takeOverAfterMs: 2_000 }
 const REFUSED = { code: 'SAVE_UNVERIFIABLE' }
 
 async function setUp() {

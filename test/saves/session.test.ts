@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { CheckpointScope, SaveOptions, Saves, StoredSave } from '../../src/index.js'
+import type { StoredSave } from '../../src/index.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a disconnect in the middle of a take saves both halves of it', async (t) => {
@@ -16,7 +16,7 @@ t.test('a disconnect in the middle of a take saves both halves of it', async (t)
   })
   const closing = steve.session.close()
   await mesh.pass(2_000)
-  t.same([inVault(game), file.stored?.state], [0, 64])
+  t.same([inVault(game), file.diamonds], [0, 64])
   await t.rejects(
     steve.session.run(() => t.fail('runs after close')),
     { code: 'SCOPE_CLOSED' },
@@ -65,7 +65,7 @@ t.test('saves are serialised and shared, and each covers what preceded its call'
     return steve.session.save()
   })
   await mesh.passUntil(Promise.all(saves))
-  t.same([file.stored?.state, file.writes], [14, 2])
+  t.same([file.diamonds, file.writes], [14, 2])
 })
 
 t.test('writes that fail, before or after storing the save, leave it valid', async (t) => {
@@ -137,7 +137,10 @@ t.test('bad options are refused by name', async (t) => {
   await using world = await twoServers()
   const { game, login } = world
   const invalid = (message: RegExp) => ({ code: 'INVALID_ARGUMENT', message })
-  await t.rejects(login(game, { correct: undefined as never }), invalid(/correct must be a function/))
+  await t.rejects(login(game, { inventory: undefined as never }), invalid(/inventory is missing/))
+  await t.rejects(login(game, { comparesAndSwaps: false }), invalid(/must compare and swap.*\{ from \}/))
+  for (const name of ['correct', 'refuseMissing', 'refuseOutdated'])
+    await t.rejects(login(game, { [name]: true }), invalid(new RegExp(name)))
   await t.rejects(login(game, { timeoutMs: -1 }), invalid(/timeoutMs/))
   await t.rejects(login(game, { accept: true as never }), invalid(/accept/))
   await t.rejects(login(game, { snapshot: (async () => 1) as never }), invalid(/synchronously/))
@@ -190,22 +193,5 @@ t.test('closeAll saves every session, and so does a stop', async (t) => {
   await mesh.passUntil(hub.stop())
   t.match(steve.session.signal.reason, { code: 'NOT_RUNNING' })
   await steve.session.close()
-  t.equal(file.stored?.state, 44)
+  t.equal(file.diamonds, 44)
 })
-
-t.test(
-  'a generic store and a wrapper that were written against SaveOptions still compile and run',
-  async (t) => {
-    await using world = await twoServers()
-    const inMemory = <State>(): Pick<SaveOptions<State>, 'read' | 'write'> => {
-      let stored: StoredSave<State> | undefined
-      return { read: () => stored, write: (save) => (stored = save) }
-    }
-    const saves: Pick<Saves, 'open'> = {
-      open: <State>(scope: CheckpointScope, options: SaveOptions<State>) =>
-        world.hub.saves.open(scope, options),
-    }
-    const opening = saves.open<number>(STEVE, { ...inMemory(), apply() {}, correct() {}, snapshot: () => 1 })
-    t.same((await world.mesh.passUntil(opening)).scope, STEVE)
-  },
-)

@@ -10,6 +10,7 @@ async function withoutStandby(timesOut = false) {
   let replicated = visible
   let hasStandby = true
   const store: SaveStore<never> = {
+    comparesAndSwaps: true,
     read: () => visible,
     async write(save, { replaces }) {
       if ((visible?.mark ?? null) !== replaces) throw new ConflictError('the save has been replaced')

@@ -29,7 +29,6 @@ for (const { name, steps } of nonEmpty(cases))
         takeOverAfterMs: 2_000,
         takeOverSilentAfterMs: 60_000,
         autosaveMs: 30_000,
-        refuseOutdated: true,
         onSaveFailed: () => failures++,
         read() {
           if (mode === 'down') throw away()

@@ -7,6 +7,7 @@ import {
   type SaveUnverifiableError,
 } from '../../src/index.js'
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
+import { GameCallbacks } from '../../src/saves/session/game-callbacks.js'
 import {
   MAX_PENDING_CHARACTERS,
   MAX_PENDING_LOGOUTS,
@@ -278,8 +279,12 @@ t.test('a stalled write that was given up keeps a login waiting unless that can 
   const first = await login(mine, 'steve', WITHOUT_TAKE_OVER)
   database.mode = 'queueing'
   first.vault.insert(DIAMOND, 64)
-  const likeEarlierRelease = { ...WITHOUT_TAKE_OVER, comparesAndSwaps: false, timeoutMs: 110_000 }
-  await t.rejects(login(lobby, 'steve', likeEarlierRelease), { message: /may still land/ })
+  // A game in another process has no way to fence a save.
+  const withoutFence = t.intercept(GameCallbacks.prototype, 'swapMark', { get: () => undefined })
+  await t.rejects(login(lobby, 'steve', { ...WITHOUT_TAKE_OVER, timeoutMs: 110_000 }), {
+    message: /may still land/,
+  })
+  withoutFence.restore()
   database.recover()
   await mesh.pass(1_000)
   t.same([(await login(lobby, 'steve', WITHOUT_TAKE_OVER)).diamonds(), inVault(lobby)], [0, 64])
@@ -342,7 +347,7 @@ async function restoredOpenSave() {
 
 for (const next of ['lobby', 'mine'] as const)
   t.test(
-    `refuseOutdated refuses an open save on ${next}, until either form of its mark is accepted`,
+    `an outdated open save is refused on ${next}, until either form of its mark is accepted`,
     async (t) => {
       await using world = await restoredOpenSave()
       const error: SaveUnverifiableError = await world.login(world[next], 'steve').catch((thrown) => thrown)

@@ -270,9 +270,6 @@ t.test('operation ids and provisional withdrawals are refused in the scope', asy
 t.test('the option names what it lacks', async (t) => {
   await using world = await network()
   const cases: [Partial<SessionOptions<Items>>, RegExp][] = [
-    [{ comparesAndSwaps: false }, /compares and swaps/],
-    [{ inventory: undefined }, /needs an inventory/],
-    [{ correct: () => undefined }, /no correct/],
     [{ takeOverAfterMs: 0 }, /above 0/],
     [{ timeoutMs: 500 }, /timeoutMs/],
   ]
@@ -280,31 +277,25 @@ t.test('the option names what it lacks', async (t) => {
     await t.rejects(world.login(world.hub, options), { code: 'INVALID_ARGUMENT', message })
 })
 
-t.test(
-  'carried marks are bounded, and neither damage nor a session without an inventory drops one',
-  async (t) => {
-    await using world = await network()
-    const { game, hub, login, mesh, optionsFor, row } = world
-    const { session } = await login(game)
-    const { mark, state } = row.stored!
-    await mesh.passUntil(session.close())
-    const closed = row.stored!.mark
-    mesh.crash('game')
-    const parsed = parseSaveMark(mark)!
-    const carried = Array.from({ length: MAX_CARRIED_MARKS }, (_, number) => {
-      const text = parsed.checkpoint.text.replace(':game:', `:match-${number}:`)
-      return makeSaveMark({ ...parsed, checkpoint: { ...parsed.checkpoint, text } }).text
-    })
-    row.stored = { mark, state: { ...state, siloMeshSave: 2, carried } }
-    await t.rejects(login(hub), { code: 'SAVE_OWNER_UNAVAILABLE' })
+t.test('carried marks are bounded, and damage drops none', async (t) => {
+  await using world = await network()
+  const { game, hub, login, mesh, row } = world
+  const { session } = await login(game)
+  const { mark, state } = row.stored!
+  await mesh.passUntil(session.close())
+  const closed = row.stored!.mark
+  mesh.crash('game')
+  const parsed = parseSaveMark(mark)!
+  const carried = Array.from({ length: MAX_CARRIED_MARKS }, (_, number) => {
+    const text = parsed.checkpoint.text.replace(':game:', `:match-${number}:`)
+    return makeSaveMark({ ...parsed, checkpoint: { ...parsed.checkpoint, text } }).text
+  })
+  row.stored = { mark, state: { ...state, siloMeshSave: 2, carried } }
+  await t.rejects(login(hub), { code: 'SAVE_OWNER_UNAVAILABLE' })
 
-    row.stored = { ...row.stored, mark: closed }
-    const plain = { ...optionsFor(new Bag()), inventory: undefined, correct: () => undefined }
-    await t.rejects(mesh.passUntil(hub.saves.open(STEVE, plain)), { message: /needs an inventory/ })
-    row.stored = { mark: closed, state: { ...state, siloMeshSave: 2, carried: [carried[0]!.slice(0, -1)] } }
-    await t.rejects(login(hub), { code: 'SAVE_DAMAGED' })
-  },
-)
+  row.stored = { mark: closed, state: { ...state, siloMeshSave: 2, carried: [carried[0]!.slice(0, -1)] } }
+  await t.rejects(login(hub), { code: 'SAVE_DAMAGED' })
+})
 
 t.test('ifOffline ends no session and takes nothing over, but reconciles after a crash', async (t) => {
   await using world = await network()

@@ -34,7 +34,6 @@ const ORDER = [null, ...OPEN.map(({ mark }) => mark.text), LAST.mark.text, FOREI
 const saveOf = (mark: string | null) => (mark === alternateMarkOf(LAST.mark).text ? LAST.mark.text : mark)
 
 interface Variant {
-  readonly swaps: boolean
   /** Whether a write that is not answered runs out of time, or fails like this. */
   readonly silence: Failure['kind']
   /** How the store refuses a write that changes nothing, if it does. */
@@ -58,8 +57,8 @@ class World {
   private fate = 'stored'
 
   constructor(private readonly variant: Variant) {
-    const { callbackTimeoutMs = PATIENCE_MS, swaps } = variant
-    this.state = initialWriteState(policyOf({ callbackTimeoutMs, comparesAndSwaps: swaps }, true), SESSION)
+    const { callbackTimeoutMs = PATIENCE_MS } = variant
+    this.state = initialWriteState(policyOf({ callbackTimeoutMs }, true), SESSION)
     this.run('stored', 'save')
   }
 
@@ -100,7 +99,6 @@ class World {
       if (saveOf(this.shown) !== LAST.mark.text) return
       this.history.push(FOREIGN)
       this.hasBeenFollowed = true
-      if (!this.variant.swaps) this.replicated = this.history.length
     } else if (!this.isOver) this.attempt(name)
   }
 
@@ -136,17 +134,17 @@ class World {
       this.onTheirWay.push(call)
       return failed(variant.silence)
     }
-    const failure = this.commit(call, fate !== 'cut-short' || !variant.swaps)
+    const failure = this.commit(call, fate !== 'cut-short')
     if (failure) return { kind: 'failed', failure }
     if (fate === 'stored') return { kind: 'acknowledged' }
-    return failed(variant.swaps ? variant.silence : 'rejection')
+    return failed(variant.silence)
   }
 
   private commit(write: StoreWrite<Marked>, isReplicated: boolean): Failure | undefined {
     const { replaces } = write
-    const { refusesSame, swaps } = this.variant
+    const { refusesSame } = this.variant
     const mark = write.kind === 'send' ? write.save.mark.text : write.mark
-    if (swaps && replaces !== this.shown) return { kind: 'conflict' }
+    if (replaces !== this.shown) return { kind: 'conflict' }
     if (refusesSame && mark === replaces) return { kind: refusesSame }
     check(ORDER.indexOf(saveOf(mark)) >= ORDER.indexOf(saveOf(this.shown)), 'a write replaces a later save')
     this.history.push(mark)
@@ -160,11 +158,8 @@ function check(isRight: boolean, problem: string): void {
 }
 
 /** Once the store works, the wanted save is stored, unless the session has rightly ended. */
-function checkRecovery(world: World, { swaps }: Variant): void {
-  // A store that does not swap may reject a last save for good, and a stalled write has to settle first.
-  if (!swaps) world.run('arrive')
+function checkRecovery(world: World): void {
   world.run('stored', 'wait', 'stored', 'arrive')
-  if (!swaps && world.isClosing && world.outcome === 'failed') return
   if (world.outcome === 'replaced: unknown')
     check(world.isClosing && world.hasBeenFollowed, 'no foreign save')
   else {
@@ -175,13 +170,8 @@ function checkRecovery(world: World, { swaps }: Variant): void {
   }
 }
 
-const SWAPPING: Variant = { swaps: true, silence: 'outage' }
-const VARIANTS: Variant[] = [
-  SWAPPING,
-  { swaps: true, silence: 'stall' },
-  { swaps: true, silence: 'rejection' },
-  { swaps: false, silence: 'stall' },
-]
+const SWAPPING: Variant = { silence: 'outage' }
+const VARIANTS: Variant[] = [SWAPPING, { silence: 'stall' }, { silence: 'rejection' }]
 
 for (const variant of VARIANTS)
   t.test(`all short sequences against ${JSON.stringify(variant)}`, async (t) => {
@@ -193,7 +183,7 @@ for (const variant of VARIANTS)
         const world = new World(variant).run(...names)
         // A sequence that leads to a known state has the same continuations.
         if (seen.size === seen.add(world.toString()).size) continue
-        checkRecovery(world, variant)
+        checkRecovery(world)
         if (names.length < length) queue.push(...Object.keys(events).map((name) => [...names, name]))
       } catch (error) {
         if (wrong.push(`${names.join(', ')}: ${error}`) === 5) break

@@ -298,8 +298,6 @@ t.test('doctor names each protection that a server has turned off, even before a
     takeOverAfterMs: off({ takeOverAfterMs: undefined }),
     takeOverSilentAfterMs: off({ takeOverSilentAfterMs: undefined }),
     autosaveMs: off({ autosaveMs: undefined }),
-    refuseOutdated: off({ refuseOutdated: false }),
-    refuseMissing: off({ refuseMissing: false }),
     onlyMeshStore: off({ onlyMeshStore: false }),
   } as const
   const servers = []

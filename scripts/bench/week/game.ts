@@ -1,7 +1,6 @@
 import { addItems, type Items } from '../../../src/chaos/core/history/plays.js'
 import { logIn, RECOMMENDED } from '../../../src/chaos/players/log-in.js'
 import { type MeshNode, memorySaves, type SaveSession } from '../../../src/index.js'
-import { lendSaves } from '../../../src/node/access/lend-saves.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { OpenOffline } from '../../../src/saves/offline/offline-reconciler.js'
 import type { Servers } from './servers.js'
@@ -31,7 +30,7 @@ export class Game {
   constructor(readonly servers: Servers) {
     if (!servers.hasOptions) return
     servers.onStarted = (node) =>
-      lendSaves(coreOf(node), async (scope, options) => {
+      coreOf(node).saves.reconciler.lend(async (scope, options) => {
         const player = 'player' in scope ? scope.player : scope.world
         return (await this.open(player, node, options)).session
       })

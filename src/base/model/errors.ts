@@ -747,7 +747,7 @@ export class SaveDamagedError extends SiloMeshError {
   }
 }
 
-/** The store of saves has failed, or `read`, `apply` or `correct` did not finish in time. The call has not damaged the stored save. */
+/** The store of saves has failed, or `read` or `apply` did not finish in time. The call has not damaged the stored save. */
 export class SaveCallbackError extends SiloMeshError {
   readonly code = 'SAVE_CALLBACK_FAILED'
   readonly retryable = true
@@ -865,7 +865,7 @@ export class SaveGroupEndedError extends SiloMeshError {
   }
 }
 
-/** Under `defaults`, a session has ended because its state could not be saved for ten seconds. The next load gets the last good save. */
+/** A session has ended because its state could not be saved for ten seconds. The next load gets the last good save. */
 export class SaveStateRefusedError extends SiloMeshError {
   readonly code = 'SAVE_STATE_REFUSED'
   readonly retryable = false

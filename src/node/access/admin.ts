@@ -12,7 +12,6 @@ import type { NodeCore } from '../node-core.js'
 import { hubsWithEdges } from '../status/hubs.js'
 import { Monitor } from '../status/monitor.js'
 import type { ScannedNode } from '../status/storage-scan.js'
-import { lendSaves } from './lend-saves.js'
 
 /** What the control API needs of a node beyond its public API. */
 export interface AdminAccess
@@ -84,7 +83,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
       const writers = core.partition(partitionOfWorld(world))?.replicas() ?? []
       return writers.every(({ known }) => known === 0)
     },
-    lendSaves: (open) => lendSaves(core, open),
+    lendSaves: (open) => core.saves.reconciler.lend(open),
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,
     packImport: () => core.durableState.packImport(),
     stopping: () => core.stopping,

@@ -1,5 +1,4 @@
-import { AbortedError, NotRunningError } from '../../base/model/errors.js'
-import { Deadline, type Limit, pause } from '../../base/util/deadline.js'
+import { pause } from '../../base/util/deadline.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import type { ProbedStore, SaveKind } from '../../saves/core/store-uses.js'
@@ -8,9 +7,7 @@ import { alertOf } from '../alert.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
-import { isLogConfirmed, lendSaves } from './lend-saves.js'
 
-const LOOK_EVERY_MS = 1_000
 const PING_EVERY_MS = 5_000
 /** A hosted database may need several seconds to wake up. */
 const PING_LIMIT_MS = 10_000
@@ -22,8 +19,6 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   readonly retired: AbortSignal
   isStopping(): boolean
   isVoter(): boolean
-  /** Resolves at once unless the data directory has never loaded its mesh. @throws NotRunningError, AbortedError, as `ready` */
-  awaitFirstLink(limit: Limit): Promise<void>
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
   awaitDatabase(ping: (signal: AbortSignal) => Promise<unknown>): void
   /** Has a store compared with those of the other servers, even before its first login. */
@@ -43,27 +38,13 @@ export function serverAccess(node: MeshNode): ServerAccess {
     isStopping: () => core.stopping !== undefined,
     isVoter: () =>
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
-    awaitFirstLink: (limit) => awaitFirstLink(core, limit),
     awaitDatabase: (ping) => void awaitDatabase(core, ping),
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
       core.saves.status.described = described
-      lendSaves(core, open)
-      void reconcileOnceConfirmed(core)
+      core.saves.reconciler.lend(open)
     },
   }
-}
-
-/** Until its first link, the others take a new server for the former one of its name, and never have its unsaved moves undone. */
-async function awaitFirstLink(core: NodeCore, limit: Limit): Promise<void> {
-  if (!core.start.hasNeverLoaded || core.readiness.reached) return
-  if (limit.signal?.aborted) throw new AbortedError('the load was aborted')
-  const expired = () =>
-    new NotRunningError(
-      'this server has a new data directory, and admits nobody until it has met its mesh; check its peers and the secret, and try again',
-    )
-  const deadline = new Deadline({ ...limit, environment: core.environment, expired })
-  await deadline.wait(core.ready).finally(() => deadline.dispose())
 }
 
 async function awaitDatabase(core: NodeCore, ping: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
@@ -85,11 +66,4 @@ async function awaitDatabase(core: NodeCore, ping: (signal: AbortSignal) => Prom
     }
     await pause(environment.scheduler, PING_EVERY_MS)
   }
-}
-
-async function reconcileOnceConfirmed(core: NodeCore): Promise<void> {
-  if (core.saves.unreconciled().length === 0) return
-  while (!core.stopping && !(await isLogConfirmed(core)))
-    await pause(core.environment.scheduler, LOOK_EVERY_MS)
-  await core.saves.reconciler.reconcileInBackground()
 }

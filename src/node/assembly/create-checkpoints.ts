@@ -18,9 +18,9 @@ import { KnownStores, type KnownStoresParts } from '../../saves/stores/known-sto
 import { type AdmissionParts, StoreAdmission } from '../../saves/stores/store-admission.js'
 import { StoreLimiter } from '../../saves/stores/store-limiter.js'
 import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
-import { isLogConfirmed } from '../access/lend-saves.js'
 import { alertOf } from '../alert.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
+import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
 
 /** The snapshot of a well-equipped player takes up to a millisecond. */
@@ -146,6 +146,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     mayReportStand: () => core.standingReport.mayStand,
+    awaitFirstLink: (signal) =>
+      core.start.hasNeverLoaded && !core.readiness.reached ? awaitFirstLink(core, signal) : undefined,
     awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
     hasRetiredPast: async (server, limit) =>
       (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),

@@ -14,7 +14,7 @@ import type { Failure } from './write-state.js'
 export const MAX_UNSTORED_MS = 2_000
 /** The time that a game has to repair a state which cannot be saved, before its session or its group ends. */
 export const REPAIR_MS = 10_000
-/** Replaces `REPAIR_MS` for a game without `onSaveFailed`, because all members of the group refuse deals meanwhile. */
+/** How long a group waits if the game cannot hear of the fault or cannot repair it, because all its members refuse deals meanwhile. */
 export const SHORT_REPAIR_MS = 2_000
 /** Bounds the pause of the game, since all snapshots of a cut are taken in one turn of the event loop. */
 export const MAX_MEMBERS = 1_000

@@ -4,7 +4,6 @@ export const IF_FIELD_IS_NEW = 'If an older save lacks that field, add it in rev
 
 const CALLBACK_TERMS = {
   apply: 'apply()',
-  correct: 'correct()',
   read: 'read()',
   write: 'write()',
   snapshot: 'snapshot()',

@@ -48,11 +48,10 @@ export function withNewAttempt(logout: Logout, nowMs: number): Logout {
 export function afterFailedAttempt(
   policy: SavePolicy,
   before: Logout,
-  { isOutage, mayGiveUp }: { readonly isOutage: boolean; readonly mayGiveUp: boolean },
+  isOutage: boolean,
 ): { readonly logout: Logout; readonly verdict: 'repeat' | 'background' | 'give-up' } {
   const { attemptMs } = before
   const outageMs = isOutage ? attemptMs : before.outageMs
-  if (!mayGiveUp) return { logout: { ...before, outageMs }, verdict: 'repeat' }
   const failingSinceMs = before.failingSinceMs ?? attemptMs
   const logout = { ...before, outageMs, failingSinceMs }
   if (attemptMs - failingSinceMs < policy.retryLimitMs) return { logout, verdict: 'repeat' }

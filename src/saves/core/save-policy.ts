@@ -5,11 +5,6 @@ const MAX_GAP_OF_SERIES = 10
 
 /** What the options of a session mean for the writing of its saves. */
 export interface SavePolicy {
-  /**
-   * Whether a write is conditional on the stored version, so that it may be repeated while an earlier attempt is still
-   * in flight.
-   */
-  readonly comparesAndSwaps: boolean
   /** Whether another server may load the stored save without this server's answer. */
   readonly allowsTakeOver: boolean
   /**
@@ -33,16 +28,14 @@ export interface SavePolicy {
 interface PolicyOptions {
   readonly autosaveMs?: number | undefined
   readonly callbackTimeoutMs: number
-  readonly comparesAndSwaps?: boolean | undefined
   readonly takeOverAfterMs?: number | undefined
 }
 
 export function policyOf(options: PolicyOptions, isPlayer: boolean): SavePolicy {
-  const { autosaveMs, callbackTimeoutMs, comparesAndSwaps, takeOverAfterMs } = options
+  const { autosaveMs, callbackTimeoutMs, takeOverAfterMs } = options
   const allowsTakeOver = takeOverAfterMs !== undefined
   const withoutTakeOver = isPlayer && autosaveMs !== undefined ? 'uncovered-insertions' : 'nothing'
   return {
-    comparesAndSwaps: comparesAndSwaps === true,
     allowsTakeOver,
     savesPromptly: allowsTakeOver ? 'every-move' : withoutTakeOver,
     replicationWaitMs: allowsTakeOver ? Math.min(MAX_REPLICATION_WAIT_MS, takeOverAfterMs / 4) : undefined,

@@ -9,8 +9,6 @@ interface ProtectingOptions {
   readonly identityComponent?: string | undefined
   readonly maxUnsavedMs?: number | undefined
   readonly onlyMeshStore?: boolean | undefined
-  readonly refuseMissing?: boolean | undefined
-  readonly refuseOutdated?: boolean | undefined
   readonly takeOverAfterMs?: number | undefined
   readonly takeOverSilentAfterMs?: number | undefined
 }
@@ -22,8 +20,6 @@ export function protectionsOfOptions(options: ProtectingOptions) {
     waitForSilent: takeOver ? options.takeOverSilentAfterMs !== undefined : undefined,
     autosave: options.autosaveMs !== undefined,
     unsavedLimit: takeOver || options.maxUnsavedMs !== undefined,
-    refuseOutdated: options.refuseOutdated === true,
-    refuseMissing: options.refuseMissing === true,
     onlyMeshStore: options.onlyMeshStore === true,
     identityComponent: options.identityComponent !== undefined,
   }

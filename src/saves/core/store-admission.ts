@@ -29,8 +29,6 @@ export interface Load {
   /** The store of the session comes last, after the one from which its save moves there, if any. */
   readonly labels: readonly OpenedStore[]
   readonly onlyMeshStore?: boolean | undefined
-  /** Without this option, rule 5 only causes a warning. */
-  readonly refusesForeignFormer?: boolean | undefined
 }
 
 /** Another server cannot see what this one has written to a store of the same identity. */
@@ -84,7 +82,7 @@ export type Step =
   | 'withdraw'
 
 export type Verdict =
-  | { readonly kind: 'admit' | 'admit-claimed' | 'needs-majority'; readonly warning?: StoreRefusal }
+  | { readonly kind: 'admit' | 'admit-claimed' | 'needs-majority' }
   | { readonly kind: 'replaced' | 'copy' | 'foreign'; readonly refusal: StoreRefusal }
 
 type Identified = OpenedStore & { readonly identity: string }
@@ -101,11 +99,8 @@ export function judgeLoad(load: Load, known: LocalFacts, results: StepResults = 
   // The former store is checked first, so that a mesh which was begun by mistake does not write its name into the new one.
   const ofFormer = refusalOfFormer(labels.at(-2), known, results)
   if (ofFormer === 'read-former') return ofFormer
-  if (ofFormer && load.refusesForeignFormer) return { kind: 'foreign', refusal: ofFormer }
-  const next: Verdict | Step = isIdentified(store)
-    ? judgeChoice(holds, store, known, results)
-    : { kind: 'admit' }
-  return ofFormer && typeof next === 'object' && !('refusal' in next) ? { ...next, warning: ofFormer } : next
+  if (ofFormer) return { kind: 'foreign', refusal: ofFormer }
+  return isIdentified(store) ? judgeChoice(holds, store, known, results) : { kind: 'admit' }
 }
 
 function refusalOfFormer(

@@ -5,10 +5,10 @@
  *
  * A time limit cannot stop a write. If a stalled write took effect after a later save, or after an undo, the stored
  * state would no longer match the storages. So no other save is written, and the session blocks other logins, until
- * that write has finished. A store that compares and swaps need not wait: the same save is written again, and whichever
+ * that write is settled. The store compares and swaps, so the same save is written again, and whichever
  * attempt arrives first replaces the mark that all the others require.
  *
- * Such a store may also show a write that a failover will lose, because its wait for a standby was cut short. A read
+ * A store may also show a write that a failover will lose, because its wait for a standby was cut short. A read
  * therefore proves nothing until a further write has been acknowledged, which the standby can only have received after
  * the first.
  *
@@ -63,10 +63,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
     case 'cut-failed': {
       // The group of a cut, which stores several saves at once, has its own retry limit. For the logout, every failure
       // is therefore an outage.
-      const after = afterFailedAttempt(policy, withNewAttempt(logout, nowMs), {
-        isOutage: true,
-        mayGiveUp: true,
-      })
+      const after = afterFailedAttempt(policy, withNewAttempt(logout, nowMs), true)
       return {
         state: { ...state, logout: after.logout },
         next: { kind: after.verdict, failure: event.failure, hasStalled: false },
@@ -100,17 +97,14 @@ export function isWrite<Save>(call: StoreCall<Save>): call is StoreWrite<Save> {
 
 /** Resolves the doubt about the previous write, and then stores the requested save. */
 function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> {
-  const { doubt, policy, request } = state
+  const { doubt, request } = state
   if (doubt && !mayTakeEffect(state)) return startCall(state, { kind: 'resolve', save: doubt.save })
-  if (doubt)
-    return policy.comparesAndSwaps
-      ? startCall(state, { kind: 'check', save: doubt.save })
-      : fail(state, { kind: 'stall' })
+  if (doubt) return startCall(state, { kind: 'check', save: doubt.save })
   const save = request?.save
   if (!save || isStored(state, save)) return finishRequest(state, { kind: 'done' })
   // A compare-and-swap needs no read before it, except for a clean save. Another session's save that was already there
   // would later be mistaken for proof that the clean one had been stored and loaded.
-  if (policy.comparesAndSwaps && !save.mark.isClean) return send(state, save, expectedMark(state), true)
+  if (!save.mark.isClean) return send(state, save, expectedMark(state), true)
   return startCall(state, { kind: 'check', save })
 }
 
@@ -122,7 +116,7 @@ function send<Save extends Marked>(
 ): WriteStep<Save> {
   const { nowMs, policy, saved } = state
   // A first write that takes effect late is harmless, since no operation has followed it.
-  const repeatsUntilMs = policy.comparesAndSwaps && saved ? nowMs + policy.retryLimitMs : 0
+  const repeatsUntilMs = saved ? nowMs + policy.retryLimitMs : 0
   const doubt = state.doubt ?? { save, isStalled: false, repeatsUntilMs }
   const unrefusedCleanAttempts = state.unrefusedCleanAttempts + Number(save.mark.isClean)
   return startCall({ ...state, doubt, unrefusedCleanAttempts }, { kind: 'send', save, replaces, isBlind })
@@ -141,13 +135,12 @@ function afterFailedWrite<Save extends Marked>(
     : fail(state, failure)
 }
 
-/** Records that the store has answered a write with an error. Without compare-and-swap, that write can no longer take effect. */
+/** Records that the store has answered a write with an error. */
 function afterRefusal<Save extends Marked>(
   state: WriteState<Save>,
   { kind, save }: StoreWrite<Save>,
   failure: Failure,
 ): WriteState<Save> {
-  if (!state.policy.comparesAndSwaps) return state.doubt?.save === save ? withStall(state, false) : state
   const isRefusedAttempt = kind === 'send' && save.mark.isClean && failure.kind === 'conflict'
   return { ...state, unrefusedCleanAttempts: state.unrefusedCleanAttempts - Number(isRefusedAttempt) }
 }
@@ -173,9 +166,9 @@ function afterRead<Save extends Marked>(
  * success nor undo.
  */
 function isOutcomeUnknown(state: WriteState<Marked>, { kind }: StoreVerdict): boolean {
-  const { missingSinceMs, nowMs, policy, unrefusedCleanAttempts } = state
+  const { missingSinceMs, nowMs, unrefusedCleanAttempts } = state
   // An attempt may have taken effect after the read that missed it, with the very moves that an undo would take back.
-  if (kind === 'overwritten') return policy.comparesAndSwaps && unrefusedCleanAttempts > 0
+  if (kind === 'overwritten') return unrefusedCleanAttempts > 0
   if (kind !== 'followed') return false
   // If every attempt was refused, the other server has dropped this session's mark, because this server is retired or
   // its clone has answered. That is still not certain, since a game's `write` may retry by itself.
@@ -207,9 +200,9 @@ function afterSaveFound<Save extends Marked>(
 ): WriteStep<Save> {
   const { save } = read
   const mark = parseSaveMark(found)
-  // Writing back could replace the next session's save if the store does not swap, or if all saves of that session share a mark.
+  // Writing back could replace the next session's save if all saves of that session share a mark.
   // A save that has moved has no intact mark, and is in another store by now.
-  if (!before.policy.comparesAndSwaps || mark?.kind !== 'embedded') return confirm(before)
+  if (mark?.kind !== 'embedded') return confirm(before)
   // One attempt has taken effect, whatever the store has answered. The others no longer can, since the mark that they
   // expect is gone.
   const unrefusedCleanAttempts = Math.max(before.unrefusedCleanAttempts, Number(save.mark.isClean))
@@ -245,14 +238,9 @@ function replaced<Save>(state: WriteState<Save>, replacement: Replacement): Writ
 function fail<Save extends Marked>(state: WriteState<Save>, failure: Failure): WriteStep<Save> {
   const { doubt, policy, request } = state
   const hasStalled = request?.wasStalled === true || doubt?.isStalled === true
-  const maySwapAgain = policy.comparesAndSwaps && doubt !== undefined
-  if (!request?.isLast || !(hasStalled || maySwapAgain || failure.kind === 'outage'))
+  if (!request?.isLast || !(hasStalled || doubt !== undefined || failure.kind === 'outage'))
     return finishRequest(state, { kind: 'failed', failure })
-  const { logout, verdict } = afterFailedAttempt(policy, state.logout, {
-    isOutage: hasStalled || isUnavailable(failure),
-    // Without compare-and-swap nothing can stop a stalled write, so the session must wait for it, however long that takes.
-    mayGiveUp: !hasStalled || maySwapAgain,
-  })
+  const { logout, verdict } = afterFailedAttempt(policy, state.logout, hasStalled || isUnavailable(failure))
   return finishRequest({ ...state, logout }, { kind: verdict, failure, hasStalled })
 }
 

@@ -6,7 +6,7 @@ import {
 } from '../../base/model/errors.js'
 import { allOver } from '../../base/util/all-over.js'
 import { pause } from '../../base/util/deadline.js'
-import { afterFailure, isGivenUp, NO_ATTEMPTS } from '../core/cut-rules.js'
+import { afterFailure, isGivenUp, NO_ATTEMPTS, SHORT_REPAIR_MS } from '../core/cut-rules.js'
 import { failureOf, isRefusedContent } from '../core/store-failures.js'
 import type { Failure } from '../core/write-state.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
@@ -86,7 +86,8 @@ export class CutWriter {
     const members = this.cutSaves.map(({ member }) => member)
     const retryLimitMs = Math.max(...members.map(({ session }) => session.policy.retryLimitMs))
     if (!isRefusedContent(error)) return retryLimitMs
-    return Math.min(retryLimitMs, ...members.map(({ contentRetryLimitMs }) => contentRetryLimitMs))
+    // No repair of a live state can change what this cut contains.
+    return Math.min(retryLimitMs, SHORT_REPAIR_MS)
   }
 
   private async attempt(): Promise<Failure | undefined> {

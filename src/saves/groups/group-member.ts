@@ -6,7 +6,6 @@
 
 import { NoLastingServerError, OverloadedError, SaveWriteStalledError } from '../../base/model/errors.js'
 import type { PreparedItem } from '../../base/model/items/item-key.js'
-import { strictJson } from '../../base/util/strict-json.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { isPassingDiskFault } from '../../durable/health/disk-watch.js'
 import { REPAIR_MS, SHORT_REPAIR_MS } from '../core/cut-rules.js'
@@ -75,7 +74,7 @@ export class GroupMember {
     readonly session: SessionDriver,
     readonly joint: JointSave,
   ) {
-    session.inventory?.limitMachines((by, item) => this.storable(by, item))
+    session.inventory.limitMachines((by, item) => this.storable(by, item))
   }
 
   get isTied(): boolean {
@@ -145,7 +144,7 @@ export class GroupMember {
     const { session } = this
     const { state } = session
     const snapshot = session.machine.logout ? this.lastSnapshot() : session.captures.takeSnapshot(false)
-    const json = snapshot.json ?? strictJson(snapshot.state)
+    const { json } = snapshot
     this.hasMoved = false
     return {
       member: this,
@@ -166,17 +165,8 @@ export class GroupMember {
     this.unsaveableSinceMs ??= nowMs
     const { isInsideRun, machine, options } = this.session
     // A long `run` needs no repair, and may well end by itself.
-    const repairMs = options.endsGroupSoon && !isInsideRun ? SHORT_REPAIR_MS : REPAIR_MS
+    const repairMs = options.onSaveFailed || isInsideRun ? REPAIR_MS : SHORT_REPAIR_MS
     return machine.logout?.kind !== 'failed' && nowMs - this.unsaveableSinceMs < repairMs
-  }
-
-  /**
-   * How long a cut is retried while the store refuses its content, which no repair of the live state can change. A
-   * session with unsaved insertions, which nobody else may take, must not lock those items for long.
-   */
-  get contentRetryLimitMs(): number {
-    if (this.session.options.endsGroupSoon) return SHORT_REPAIR_MS
-    return this.session.hasUnsavedInsertions ? REPAIR_MS : Number.POSITIVE_INFINITY
   }
 
   onCutTaken(cutSave: CutSave): void {

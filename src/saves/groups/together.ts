@@ -28,7 +28,7 @@ export function together<Result>(
   requireOpen(sessions)
   if (
     groups.isCapturing ||
-    sessions.some(({ inventory, snapshots }) => inventory?.isMoving || snapshots.isTaking)
+    sessions.some(({ inventory, snapshots }) => inventory.isMoving || snapshots.isTaking)
   )
     throw new ConflictError(
       'together() must not be called while a state is being saved, or from a method of an inventory',
@@ -86,11 +86,11 @@ function requireOpen(sessions: readonly SessionDriver[]): void {
   if (ended) refuse({ reason: 'ended', detail: `the session of ${ended.key} has ended` })
 }
 
-function requireJointSave({ key, options, policy }: SessionDriver): JointSave {
-  const joint = policy.comparesAndSwaps ? jointSaveOf(options.write) : undefined
+function requireJointSave({ key, options }: SessionDriver): JointSave {
+  const joint = jointSaveOf(options.write)
   const why = joint
     ? joint.store.whyUnsupported?.(joint.address)
-    : 'its write() is not that of postgresSaves, mariadbSaves, folderSaves or memorySaves; use one of these without wrapping it'
+    : 'its write() is not that of postgresSaves, mariadbSaves, folderSaves, memorySaves or customSaves; use one of these without wrapping it'
   if (joint && why === undefined) return joint
   return refuse({ reason: 'stores', detail: `the save of ${key} cannot be stored with others: ${why}` })
 }

@@ -45,10 +45,7 @@ export class InheritedMarks {
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
     private readonly session: InheritingSession,
-    private readonly options: Pick<
-      CheckedSaveOptions,
-      'accept' | 'isLent' | 'onReconciled' | 'refuseOutdated'
-    >,
+    private readonly options: Pick<CheckedSaveOptions, 'accept' | 'isLent' | 'onReconciled'>,
   ) {}
 
   adopt({ carried, handover, returned }: LoadedSave): void {
@@ -105,13 +102,10 @@ export class InheritedMarks {
     // would then end this session.
     if (handover && isOfOutdatedSave(handover)) await this.session.queue.save().catch(() => undefined)
     if (!handover || signal.aborted) return
-    const { accept, isLent, refuseOutdated } = this.options
+    const { accept, isLent } = this.options
     if (isLent && handover.state === 'owner-retired') return
     const refusal =
-      refuseOutdated &&
-      isOfOutdatedSave(handover) &&
-      !isAcceptedBy(accept, mark) &&
-      this.parts.outdated.refusal(mark)
+      isOfOutdatedSave(handover) && !isAcceptedBy(accept, mark) && this.parts.outdated.refusal(mark)
     // The save keeps the mark, so that every later login is refused too until somebody accepts it.
     if (refusal) return void this.session.closeUnattended(refusal)
     this.carried = this.carried.filter((other) => other !== mark)

@@ -90,20 +90,19 @@ export class SaveLoader {
     private readonly channel: HandoverChannel,
     private readonly scope: string,
     private readonly game: LoadingGame,
-    private readonly options: Pick<
-      CheckedSaveOptions,
-      | 'accept'
-      | 'acceptsRetired'
-      | 'acceptUpToVersion'
-      | 'ifOffline'
-      | 'refusesPlayed'
-      | 'refuseOutdated'
-      | 'signal'
-      | 'takeOverAfterMs'
-      | 'takeOverSilentAfterMs'
-      | 'timeoutMs'
-      | 'version'
-    >,
+    private readonly options: Partial<Pick<CheckedSaveOptions, 'acceptsRetired' | 'refusesPlayed'>> & {
+      readonly refuseOutdated?: boolean | undefined
+    } & Pick<
+        CheckedSaveOptions,
+        | 'accept'
+        | 'acceptUpToVersion'
+        | 'ifOffline'
+        | 'signal'
+        | 'takeOverAfterMs'
+        | 'takeOverSilentAfterMs'
+        | 'timeoutMs'
+        | 'version'
+      >,
     /** The monotonic time after which the loader stops waiting for the owner. */
     private untilMs: number,
   ) {}

@@ -252,9 +252,9 @@ export class SaveOwner {
       isCertain: isCertain(),
     })
     if (notYet) return notYet
-    // Servers up to 0.4.0 ask for the undo without having fenced the mark in the store.
+    // A game in another process may ask for the undo without having fenced the mark in the store.
     if (!isFenced(save) && this.stalled.has(log.newestMark(scope)!))
-      return busy('a write of the save may still land; log in on an upgraded server, which can fence it')
+      return busy('a write of the save may still land, and this login cannot fence it')
     // An open save from just before the close differs only in its `closed` flag, and is valid until a later save
     // replaces it. A store with revisions records the close before this server hears of it, so there an open save must
     // have been restored.

@@ -21,16 +21,11 @@ const MAX_FAILURES = 4_096
 /**
  * Frees the unsaved insertions that other callers are waiting for. Nobody but their session may take them until they are saved.
  *
- * An open session is asked to save. A save without a session is loaded through the `open` that the game has *lent* to
+ * An open session is asked to save. A save without a session is loaded through what the game has *lent* to
  * the library, which undoes the insertions, because its player may never return. A game in another process does both
  * by itself: it saves after every move, and reconciles the saves that the node names as stranded.
  */
 export class InsertionRelease implements InsertionSaves {
-  /**
-   * Whether the mesh has confirmed that the undo log of this server's earlier runs is still valid. It is set together
-   * with the lent `open`.
-   */
-  isLogConfirmed: () => Promise<boolean> = async () => false
   /** At most `LOADS_AT_ONCE` scopes, each removed when its load is over. */
   private readonly loading = new Set<string>()
   /** The latest failed load of each scope with an unsaved insertion. A load that succeeds removes it, and the oldest beyond `MAX_FAILURES` goes. */
@@ -39,7 +34,7 @@ export class InsertionRelease implements InsertionSaves {
   private readonly abandoned = new Set<string>()
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'host' | 'log'>,
+    private readonly parts: Pick<SaveParts, 'host' | 'isLogConfirmed' | 'log'>,
     private readonly reconciler: OfflineReconciler,
     private readonly remote: Pick<RemoteSessions, 'games' | 'stranded'>,
     private readonly sessionOf: (scope: string) => SessionDriver | undefined,
@@ -117,11 +112,14 @@ export class InsertionRelease implements InsertionSaves {
   }
 
   private async load(scope: string): Promise<void> {
-    const { host, log } = this.parts
+    const { host, isLogConfirmed, log } = this.parts
     // The caller is in the middle of a withdrawal, and a load runs the game's code.
     await nextTurn(host.environment.scheduler)
-    if (!this.reconciler.open) throw notLentError()
-    if (!log.newestMark(scope)?.isOfThisRun && !(await this.isLogConfirmed()))
+    if (!this.reconciler.canOpen(scope))
+      throw new ConfigError(
+        'no session has shown this server the store of that save since it started. Load the save, or let the game pass saves with an open() to serveAdmin',
+      )
+    if (!log.newestMark(scope)?.isOfThisRun && !(await isLogConfirmed()))
       throw new NotRunningError('this server has yet to hear from a majority of the voters since it started')
     await this.reconciler.reconcileOne(scope)
   }
@@ -129,10 +127,4 @@ export class InsertionRelease implements InsertionSaves {
   private nowMs(): number {
     return this.parts.host.environment.clock.monotonicMs()
   }
-}
-
-export function notLentError(): ConfigError {
-  return new ConfigError(
-    'withholdUnsaved needs lent saves, or the insertions of a player who never returns would stay locked. Pass saves with an open() to serveAdmin before the first login, or use startServer',
-  )
 }

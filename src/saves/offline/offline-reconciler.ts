@@ -1,8 +1,10 @@
 import { NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
 import { Deadline, holdsWithin, pause } from '../../base/util/deadline.js'
-import { scopeOfKey } from '../../durable/checkpoints/scope.js'
+import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { CheckedSaveOptions, SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { LentOpen, LentOpens } from './lent-opens.js'
+import { LentStores } from './lent-stores.js'
 
 /** The most saves that are reconciled at once, which leaves most of the store's connections to the players. */
 const SAVES_AT_ONCE = 8
@@ -15,6 +17,7 @@ const LOGINS_RETRY_MS = 200
 /** In the background, a thousand saves take about a minute. */
 const BACKGROUND_PAUSE_MS = 50
 const BACKGROUND_RETRY_MS = 30_000
+const CONFIRM_EVERY_MS = 1_000
 
 export type OpenOffline = LentOpen<{ close(): Promise<void> }>
 
@@ -23,12 +26,13 @@ interface ServerSaves {
   readonly sessions: { readonly isLoggingIn: boolean; isOpening(key: string): boolean }
   readonly insertionRelease: { loadFailed(scope: string, error: unknown): void }
   hasSession(key: string): boolean
+  open(scope: CheckpointScope, options: SessionOptions<unknown>): ReturnType<OpenOffline>
 }
 
 /**
  * Opens and closes the *stranded* saves, whose sessions on this server have ended without a last save. That undoes the
  * moves which they lack. A *pass* does so for all of them, through the `open` that the game has *lent* to the library
- * for offline players.
+ * for offline players, or through the stores that its sessions have shown.
  */
 export class OfflineReconciler {
   /** The game's function that opens a save, once the game has lent it. */
@@ -37,18 +41,52 @@ export class OfflineReconciler {
   readonly missing = new Set<string>()
   /** The latest error of the latest pass. */
   private failure: unknown
+  private readonly stores = new LentStores()
+  /** Set while the background work runs. It begins again if more saves have come within reach meanwhile. */
+  private background: { isOutdated: boolean } | undefined
   private pass: { readonly id: string | undefined; left: number } | undefined
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'host' | 'log' | 'logger'>,
+    private readonly parts: Pick<SaveParts, 'host' | 'isLogConfirmed' | 'log' | 'logger'>,
     private readonly saves: ServerSaves,
     private readonly stopping: AbortSignal,
   ) {}
 
+  /** Takes the game's function, or gives it back, and reconciles the stranded saves in the background. */
+  lend(open: OpenOffline | undefined): void {
+    this.open = open
+    if (open) void this.reconcileInBackground()
+  }
+
+  /** A login has succeeded, and lends its store. That of a described game is lent already. */
+  opened(scope: CheckpointScope, options: CheckedSaveOptions): void {
+    if (options.isLent || options.isDescribed) return
+    if (this.stores.opened(scope, options)) void this.reconcileInBackground()
+  }
+
+  /** A session that has written its save has ended. */
+  ended(key: string, options: CheckedSaveOptions): void {
+    if (!this.parts.log.isUnreconciled(key)) this.stores.reconciled(key)
+    else if (!options.isLent && !options.isDescribed) this.stores.stranded(key, options)
+  }
+
+  canOpen(scope: string): boolean {
+    return this.openerOf(scope) !== undefined
+  }
+
+  /** The save's own last session knows its store best, and the game knows it better than the sessions of other saves do. */
+  private openerOf(key: string): OpenOffline | undefined {
+    const own = this.stores.ofLastSession(key)
+    if (!own && this.open) return this.open
+    const optionsOf = own ?? this.stores.ofOtherSessions(key)
+    return optionsOf && ((scope, lent) => this.saves.open(scope, { ...optionsOf(), ...lent }))
+  }
+
   /** What an operator can do about saves that remain unreconciled, if repeating the attempt is not enough. */
   get remedy(): string | undefined {
-    if (!this.open)
-      return 'Let the game lend its saves to serveAdmin (in Java, with lendStore, while its store takes writes), or open and close them'
+    const isOutOfReach = (scope: string) => !this.saves.hasSession(scope) && !this.canOpen(scope)
+    if (this.parts.log.unreconciled().some(isOutOfReach))
+      return 'Let the game lend its saves to serveAdmin (in Java, load any save while its store takes writes), or open and close them'
     return this.failure === undefined ? undefined : `Opening fails with ${String(this.failure)}`
   }
 
@@ -64,11 +102,10 @@ export class OfflineReconciler {
 
   /** Begins a pass, unless one is under way or the backup with this id has had one. Returns how many saves are left. */
   advance(id?: string): number {
-    const { open } = this
-    if (!open || this.stopping.aborted) return 0
+    if (this.stopping.aborted) return 0
     if (this.left > 0 || (id !== undefined && this.pass?.id === id)) return this.left
     const { host, log } = this.parts
-    const unreconciled = log.unreconciled()
+    const unreconciled = log.unreconciled().filter((scope) => this.canOpen(scope))
     // A backup relies only on what its own pass has read.
     for (const scope of unreconciled) log.forgetSuperseded(scope)
     const isForBackup = id !== undefined
@@ -84,8 +121,8 @@ export class OfflineReconciler {
     this.missing.clear()
     const work = async () => {
       for (let scope = scopes.pop(); scope; scope = scopes.pop()) {
-        if (isForBackup) await this.reconcileDespiteLogins(open, scope, untilMs)
-        else if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(open, scope)
+        if (isForBackup) await this.reconcileDespiteLogins(scope, untilMs)
+        else if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(scope)
         pass.left -= 1
       }
     }
@@ -99,21 +136,37 @@ export class OfflineReconciler {
     await holdsWithin(this.parts.host.environment, () => this.left === 0, timeoutMs)
   }
 
+  private async reconcileInBackground(): Promise<void> {
+    if (this.background) {
+      this.background.isOutdated = true
+      return
+    }
+    this.background = { isOutdated: true }
+    while (this.background.isOutdated) {
+      this.background.isOutdated = false
+      await this.reconcileSlowly()
+    }
+    this.background = undefined
+  }
+
   /**
-   * Runs once after a start, for the saves that the last run has left open. It reconciles one at a time, and only while
-   * nobody logs in. Those that fail are tried again for as long as the node runs.
+   * Reconciles the saves that the last run has left open, one at a time, and only while nobody logs in. Those that fail are tried
+   * again for as long as the node runs.
    */
-  async reconcileInBackground(): Promise<void> {
-    const { host, log } = this.parts
+  private async reconcileSlowly(): Promise<void> {
+    const { host, isLogConfirmed, log } = this.parts
     const rest = (ms: number) => pause(host.environment.scheduler, ms, this.stopping)
     const mustWait = () => !this.stopping.aborted && (this.saves.sessions.isLoggingIn || this.left > 0)
-    for (let scopes = log.unreconciled(); scopes.length > 0; ) {
+    let scopes = log.unreconciled().filter((scope) => this.isStranded(scope))
+    while (scopes.length > 0 && !this.stopping.aborted && !(await isLogConfirmed()))
+      await rest(CONFIRM_EVERY_MS)
+    while (scopes.length > 0 && !this.background?.isOutdated) {
       const failed: string[] = []
       for (const scope of scopes) {
         do await rest(BACKGROUND_PAUSE_MS)
         while (mustWait())
-        if (this.stopping.aborted || !this.open) return
-        if (this.isStranded(scope) && (await this.reconcile(this.open, scope)) === 'retry') failed.push(scope)
+        if (this.stopping.aborted) return
+        if (this.isStranded(scope) && (await this.reconcile(scope)) === 'retry') failed.push(scope)
       }
       if (failed.length > 0) await rest(BACKGROUND_RETRY_MS)
       scopes = failed
@@ -122,16 +175,16 @@ export class OfflineReconciler {
 
   /** Reconciles one save outside any pass, unless it has a session by now. */
   async reconcileOne(scope: string): Promise<void> {
-    if (this.open && !this.stopping.aborted && this.isStranded(scope)) await this.reconcile(this.open, scope)
+    if (!this.stopping.aborted && this.isStranded(scope)) await this.reconcile(scope)
   }
 
   /** A login, here or on another server, can keep a pass from reading the save. The backup would then report its moves as unsaved. */
-  private async reconcileDespiteLogins(open: OpenOffline, scope: string, untilMs: number): Promise<void> {
+  private async reconcileDespiteLogins(scope: string, untilMs: number): Promise<void> {
     const { host, log } = this.parts
     const isDone = async () => {
       if (this.stopping.aborted) return true
       const isInUse = this.isStranded(scope)
-        ? (await this.reconcile(open, scope)) === 'in-use'
+        ? (await this.reconcile(scope)) === 'in-use'
         : this.saves.sessions.isOpening(scope)
       return !isInUse || !log.hasMovesForBackup(scope)
     }
@@ -152,8 +205,10 @@ export class OfflineReconciler {
     return log.isUnreconciled(scope) && !this.saves.hasSession(scope) && !log.remoteMark(scope)
   }
 
-  /** A save that is missing counts as 'done' too, since no later attempt could do more. */
-  private async reconcile(open: OpenOffline, scope: string): Promise<'done' | 'in-use' | 'retry'> {
+  /** A save that is missing or out of reach counts as 'done' too, since no later attempt could do more. */
+  private async reconcile(scope: string): Promise<'done' | 'in-use' | 'retry'> {
+    const open = this.openerOf(scope)
+    if (!open) return 'done'
     const deadline = new Deadline({
       environment: this.parts.host.environment,
       timeoutMs: SAVE_LIMIT_MS,

@@ -63,13 +63,13 @@ export class Logins {
   async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
     const { lent, stop } = this.saves
     const key = scopeKey(scope)
-    const checked = lent.complete(key, checkSaveOptions(options))
+    const checked = lent.complete(key, checkSaveOptions(scope, options))
     if (this.parts.heldByLasting && checked.takeOverAfterMs === undefined)
       throw new DisposableError(
         'open a session without take-over, whose save would need an operator once the server is gone',
-        'Pass PLAYER_OPTIONS, or set takeOverAfterMs',
+        'Set takeOverAfterMs, such as 2000',
       )
-    if (checked.inventory) this.warnOfMemory()
+    this.warnOfMemory()
     if ('player' in scope) {
       this.hasOpenedPlayer = true
       this.identityComponent = checked.identityComponent ?? this.identityComponent
@@ -77,6 +77,8 @@ export class Logins {
     const { lendingEnds, stopping } = stop.signals
     const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
+      const firstLink = this.parts.awaitFirstLink(signal)
+      if (firstLink) await firstLink
       if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
       return await this.openInTurn(key, { ...checked, signal })
     } catch (error) {
@@ -142,14 +144,17 @@ export class Logins {
   }
 
   private async start(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
-    const { sessions, insertionRelease, stop } = this.saves
+    const { insertionRelease, reconciler, sessions, stop } = this.saves
     if (sessions.all.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
     const driver: SessionDriver = new SessionDriver(this.parts, this.channel, key, options, {
       stopped: stop.signals.stopped,
-      ended: () => sessions.ended(driver),
+      ended: () => {
+        if (driver.writer.saved) reconciler.ended(key, options)
+        sessions.ended(driver)
+      },
       outage: this.outage,
       stalled: () => this.owner.noteStalled(key),
       storeLostSave: () => this.groups.storeLostSave(),
@@ -188,6 +193,7 @@ export class Logins {
         earlierSaves: driver.stores?.at(-1)?.keepsEarlier,
       }
     sessions.loggedIn(driver)
+    reconciler.opened(driver.scope, options)
     if (!options.isLent) this.parts.host.playerCounts.loggedIn(driver.scope, loaded)
     return new SaveSession(this.parts, driver)
   }

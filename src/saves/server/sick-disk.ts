@@ -37,7 +37,7 @@ export class SickDisk {
     if (!isStuck || asideMs <= UNSAVED_STAY_MS) return
     // A save without take-over cannot be loaded elsewhere before this disk works, so its session loses nothing by waiting.
     for (const session of this.unsaveable().filter(({ policy }) => policy.allowsTakeOver)) {
-      if (session.isOpen && !session.options.onSaveFailed && !session.isLent) this.sendAway(session)
+      if (session.isOpen && !session.isLent) this.sendAway(session)
       else if (session.state === 'closing' && session.isWanted) this.giveUp(session)
     }
   }

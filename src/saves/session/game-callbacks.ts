@@ -10,7 +10,7 @@ export type SwapMark = (state: unknown, from: SaveMark, to: SaveMark, aborted: A
 
 /** Calls the asynchronous callbacks of one session, each with a signal and a time limit. */
 export class GameCallbacks {
-  /** Whether `apply` or `correct` is running, perhaps beyond its time limit, and so can still change the live state. */
+  /** Whether `apply` is running, perhaps beyond its time limit, and so can still change the live state. */
   isApplying = false
   /** The stores that have identified themselves at the login's first read, once the mesh has admitted them. A former store comes first. */
   stores: readonly OpenedStore[] | undefined
@@ -56,10 +56,9 @@ export class GameCallbacks {
     return this.withTimeout(read, () => this.timeoutError('read'), signal)
   }
 
-  /** The function that rewrites a stored save under another mark (version), or undefined unless the store compares and swaps. */
-  get swapMark(): SwapMark | undefined {
+  /** The function that rewrites a stored save under another mark (version). */
+  get swapMark(): SwapMark {
     const { options } = this
-    if (!options.comparesAndSwaps) return undefined
     return async (state, from, to, aborted) => {
       const write = ({ signal }: SaveCallContext) =>
         options.write({ state, mark: to.text }, { replaces: from.text, signal })
@@ -68,7 +67,7 @@ export class GameCallbacks {
   }
 
   /** @throws SaveCallbackError when the time is up, and what the callback throws */
-  call(name: 'apply' | 'correct', callback: (context: SaveCallContext) => unknown): Promise<unknown> {
+  apply(callback: (context: SaveCallContext) => unknown): Promise<unknown> {
     const applying = async (context: SaveCallContext) => {
       this.isApplying = true
       try {
@@ -77,7 +76,7 @@ export class GameCallbacks {
         this.isApplying = false
       }
     }
-    return this.withTimeout(applying, () => this.timeoutError(name))
+    return this.withTimeout(applying, () => this.timeoutError('apply'))
   }
 
   /** Settles as the callback does, unless the time is up or the signal fires first. The callback may then still run. */
@@ -100,7 +99,7 @@ export class GameCallbacks {
     })
   }
 
-  private timeoutError(name: 'apply' | 'correct' | 'read' | 'write'): SaveCallbackError {
+  private timeoutError(name: 'apply' | 'read' | 'write'): SaveCallbackError {
     return new SaveCallbackError(
       `${termsOf(this.options)[name]} of ${this.scope} did not finish within ${this.options.callbackTimeoutMs} ms; try again, or raise callbackTimeoutMs`,
     )

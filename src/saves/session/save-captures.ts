@@ -175,7 +175,7 @@ export class SaveCaptures implements CopyingSession {
     const { session } = this
     if (!session.isOpen) return 'the session is ending'
     if (session.isInsideRun) return 'a session.run() is in flight'
-    return session.inventory?.isMoving ? 'a method of the inventory has called it' : undefined
+    return session.inventory.isMoving ? 'a method of the inventory has called it' : undefined
   }
 
   captureCopy(): ReturnType<CopyingSession['captureCopy']> {

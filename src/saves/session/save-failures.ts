@@ -12,7 +12,6 @@ type FailingSession = Pick<
   | 'isTied'
   | 'key'
   | 'lastingServer'
-  | 'options'
   | 'schedule'
   | 'state'
 >
@@ -83,8 +82,6 @@ export class SaveFailures {
   private endIfRefused(error: unknown): void {
     const { session } = this
     const verdict = this.judgeRefusal(error)
-    // A game may keep a session whose state cannot be saved, but not while its unsaved insertion locks items for everybody else.
-    if (!session.options.endsIfRefused && !session.hasUnsavedInsertions) return
     if (verdict === 'repairable') session.schedule.saveSoon()
     else if (verdict === 'permanent')
       void session.closeUnattended(new SaveStateRefusedError(session.key, error))

@@ -4,7 +4,6 @@ import { isDiskFault, isPassingDiskFault } from '../../durable/health/disk-watch
 import { isOver } from '../core/session-machine.js'
 import type { GroupMember } from '../groups/group-member.js'
 import type { SaveParts } from '../save-parts.js'
-import { charactersOf } from '../writing/pending-logouts.js'
 import { ReplicationWait } from '../writing/replication-wait.js'
 import { RETRY_MS } from '../writing/save-schedule.js'
 import type { SessionDriver } from './session-driver.js'
@@ -173,7 +172,7 @@ export class SaveQueue {
     try {
       const save = await this.captureLastDurably(delayed)
       if (session.lastingServer) await session.lastingServer.waitWithoutLimit(delayed)
-      await session.writer.writeLast(save, () => save.json?.length ?? charactersOf(save.state), delayed)
+      await session.writer.writeLast(save, save.json.length, delayed)
     } catch (error) {
       if (stopped.aborted && !session.areWritesBlocked)
         session.reportOutflow('the node has stopped without a last save')
@@ -198,7 +197,7 @@ export class SaveQueue {
           return save
         } catch (error) {
           const snapshot = session.machine.logout?.snapshot
-          if (!(isPassingDiskFault(error) && snapshot?.json && snapshot.isSettled)) throw error
+          if (!(isPassingDiskFault(error) && snapshot?.isSettled)) throw error
           releaseReservation ??= this.parts.pendingLogouts.reserve(snapshot.json.length)
           if (!releaseReservation) throw error
           onDelayed(error)

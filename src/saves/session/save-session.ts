@@ -1,11 +1,9 @@
-import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { Container } from '../../items/containers/container.js'
 import type { GuardedContainer } from '../../items/containers/guarded-container.js'
 import type { Tally } from '../../items/containers/tally.js'
 import type { Amount } from '../../items/storage/amounts.js'
 import type { SaveDebt } from '../core/save-envelope.js'
-import type { SessionInventory } from '../inventory/session-inventory.js'
 import { SessionStorage, type SessionStorageOptions } from '../inventory/session-storage.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from './session-driver.js'
@@ -28,15 +26,15 @@ export class SaveSession implements AsyncDisposable {
     this.signal = driver.signal
     this.#parts = parts
     this.#driver = driver
-    driver.inventory?.changes.start()
+    driver.inventory.changes.start()
   }
 
   /**
    * Returns a handle that moves items between the session's inventory and a storage, both sides at once.
-   * @throws InvalidArgumentError, also if the session has no `inventory`; WorldNotHostedError
+   * @throws InvalidArgumentError, WorldNotHostedError
    */
   storage(id: string, options: SessionStorageOptions = {}): SessionStorage {
-    return new SessionStorage(this.#parts, this.#driver, this.#inventory('session.storage'), id, options)
+    return new SessionStorage(this.#parts, this.#driver, this.#driver.inventory, id, options)
   }
 
   /**
@@ -44,7 +42,7 @@ export class SaveSession implements AsyncDisposable {
    * there. They are part of the save, and the session tries to settle them every second and around each move.
    */
   get debts(): SaveDebt[] {
-    return this.#driver.inventory?.debts() ?? []
+    return this.#driver.inventory.debts()
   }
 
   /**
@@ -60,7 +58,7 @@ export class SaveSession implements AsyncDisposable {
    * are recorded.
    */
   guard(container: Container<Amount>): { by: string; guarded: GuardedContainer } {
-    const inventory = this.#inventory('containers.attach')
+    const { inventory } = this.#driver
     const by = inventory.nameOf(container)
     return { by, guarded: inventory.attached(by) }
   }
@@ -79,22 +77,17 @@ export class SaveSession implements AsyncDisposable {
   /** @internal What each container holds. @throws InvalidArgumentError, ScopeClosedError */
   count(): ReadonlyMap<string | undefined, Tally> {
     this.signal.throwIfAborted()
-    return this.#inventory('players.restore').count()
+    return this.#driver.inventory.count()
   }
 
   /** @internal The containers that get an operator's gift, in order. */
   receiversOfGift(item: string): readonly (string | undefined)[] {
-    return this.#inventory('players.give').receiversOfGift(item)
+    return this.#driver.inventory.receiversOfGift(item)
   }
 
   /** @internal Gives and takes items within this turn. Whatever is not possible yet becomes a debt. */
   correct(corrections: readonly SaveDebt[]): void {
     this.#driver.correctLate(corrections)
-  }
-
-  #inventory(call: string): SessionInventory {
-    if (this.#driver.inventory) return this.#driver.inventory
-    throw new InvalidArgumentError(`${call}: this session has no inventory; pass one to node.saves.open()`)
   }
 
   /**
@@ -132,7 +125,7 @@ export class SaveSession implements AsyncDisposable {
 
   /**
    * Waits for operations in flight, fences the scope and writes a last save, which any server can open without asking
-   * this one. With an inventory, and no `run` in flight, the snapshot is taken before this call returns and before `signal`
+   * this one. With no `run` in flight, the snapshot is taken before this call returns and before `signal`
    * fires, so the game may then discard the state. The session ends even if the write fails; the next `open` then goes back to the stored save. Idempotent.
    * @throws as `save`. After a SaveWriteStalledError the session still writes the last save once the store answers.
    */

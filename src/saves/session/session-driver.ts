@@ -93,7 +93,7 @@ export class SessionDriver
   readonly scope: CheckpointScope
   readonly gate: SessionGate
   readonly inherited: InheritedMarks
-  readonly inventory: SessionInventory | undefined
+  readonly inventory: SessionInventory
   readonly policy: SavePolicy
   readonly game: GameCallbacks
   readonly snapshots: SessionSnapshots
@@ -150,8 +150,7 @@ export class SessionDriver
     this.failures = new SaveFailures(parts, this, events)
     this.captures = new SaveCaptures(parts, this, () => this.queue.snapshotBegins())
     this.inherited = new InheritedMarks(parts, channel, this, options)
-    this.inventory =
-      options.inventory && new SessionInventory(parts, key, options.inventory, this.signal, options)
+    this.inventory = new SessionInventory(parts, key, options.inventory, this.signal, options)
   }
 
   get signal(): AbortSignal {
@@ -232,8 +231,8 @@ export class SessionDriver
   }
 
   correctLate(corrections: readonly SaveDebt[]): void {
-    for (const correction of corrections) this.inventory?.owe(correction)
-    this.inventory?.settle()
+    for (const correction of corrections) this.inventory.owe(correction)
+    this.inventory.settle()
     this.schedule.saveSoon()
   }
 
@@ -245,7 +244,7 @@ export class SessionDriver
     if (this.policy.allowsTakeOver && (mayBeProvisional || operationId !== undefined)) {
       const what = mayBeProvisional ? 'a provisional withdrawal' : 'an operationId'
       throw new InvalidArgumentError(
-        `the session of ${this.key} has takeOverAfterMs, which rules out ${what} in its scope; use session.storage()`,
+        `the session of ${this.key} allows take-over, which rules out ${what} in its scope; use session.storage(), or open it with takeOverAfterMs: undefined`,
       )
     }
     this.parts.requireAccepted()
@@ -314,10 +313,9 @@ export class SessionDriver
     return await this.gate.run(() => operation(this.scope))
   }
 
-  /** Takes the items of compensated withdrawals back from the inventory, unless the game makes its own corrections. */
+  /** Takes the items of compensated withdrawals back from the inventory. */
   collectCompensations(): void {
-    const { inventory, key, options, parts } = this
-    if (inventory && !options.correct && parts.log.fence.isOpen(key)) inventory.collectCompensations()
+    if (this.parts.log.fence.isOpen(this.key)) this.inventory.collectCompensations()
   }
 
   storeLostSave(): void {
@@ -366,7 +364,7 @@ export class SessionDriver
 
   /** Takes the last snapshot if possible, and only then fires the signal, at which the game discards the player's state. */
   private announceLogout(closed: Error): void {
-    if (this.inventory?.isMoving === false && this.gate.isIdle) this.captures.captureLast()
+    if (!this.inventory.isMoving && this.gate.isIdle) this.captures.captureLast()
     this.ending.abort(closed)
   }
 

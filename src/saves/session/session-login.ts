@@ -41,7 +41,7 @@ export interface OpeningSession {
   readonly state: SessionState
   readonly game: GameCallbacks
   readonly inherited: InheritedMarks
-  readonly inventory: SessionInventory | undefined
+  readonly inventory: SessionInventory
   readonly snapshots: SessionSnapshots
   readonly writer: SaveWriter
   step(event: SessionEvent): void
@@ -86,7 +86,14 @@ export class SessionLogin {
     try {
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
-      const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
+      const loader = new SaveLoader(
+        parts,
+        channel,
+        key,
+        game,
+        { ...options, signal, refuseOutdated: true },
+        untilMs + waitedMs,
+      )
       for (let claims = 1; ; claims++) {
         const loaded = await loader.load()
         // The save is probably in another store. A first one here would free the moves that it lacks.
@@ -94,7 +101,7 @@ export class SessionLogin {
           throw new NotFoundError(
             `the lent open finds no save of ${key} that a session has written, and creates none`,
           )
-        if (options.refuseMissing && loaded.state === undefined && parts.log.hasOpenMoves(key))
+        if (loaded.state === undefined && parts.log.hasOpenMoves(key))
           throw new SaveDamagedError(
             key,
             `the store has no such save, although this server has moves that followed one. Name the store that has it, or if it is gone for good, run \`silo-mesh saves settle ${flagOfScope(key)}\` here`,
@@ -153,8 +160,7 @@ export class SessionLogin {
 
   /** @throws SaveUnverifiableError */
   private refuseOutdated(mark: SaveMark): void {
-    const { accept, refuseOutdated } = this.options
-    if (refuseOutdated && !isAcceptedBy(accept, mark)) this.parts.outdated.refuse(mark)
+    if (!isAcceptedBy(this.options.accept, mark)) this.parts.outdated.refuse(mark)
   }
 
   /** @throws SaveUnverifiableError */
@@ -168,16 +174,12 @@ export class SessionLogin {
   private adopt(loaded: LoadedSave): Contents {
     const { debts, state } = unwrapState(loaded.state, this.session.key)
     debts.push(...correctionsOf(loaded.returned))
-    if (!this.session.inventory && debts.length + loaded.carried.length > 0) {
-      const what = debts.length > 0 ? 'has debts' : 'awaits corrections after a take-over'
-      throw new InvalidArgumentError(
-        `saves.open: the save of ${this.session.key} ${what}, so it needs an inventory`,
-      )
-    }
     this.session.writer.handle({ kind: 'loaded', mark: loaded.mark })
     this.session.inherited.adopt(loaded)
     this.session.snapshots.notes?.loaded(loaded)
-    return { state, debts, version: gameVersionOf(loaded.state) }
+    const version = gameVersionOf(loaded.state)
+    if (this.options.isOpaque) this.session.snapshots.version = version
+    return { state, debts, version }
   }
 
   /**
@@ -210,14 +212,10 @@ export class SessionLogin {
     const { options } = this
     const { game, inventory } = this.session
     const give: SaveApplyContext['give'] = (item, amount, by) => {
-      if (!inventory || !isLoggingIn(this.session.state))
-        throw new InvalidArgumentError('give() works only during apply(), in a session with an inventory')
+      if (!isLoggingIn(this.session.state)) throw new InvalidArgumentError('give() works only during apply()')
       inventory.give(item, amount, by)
     }
-    await game.call('apply', (context) => options.apply(state, { ...context, give }))
-    for (const debt of debts) inventory?.owe(debt)
-    if (!options.correct) for (const correction of corrections) inventory?.owe(correction)
-    else if (corrections.length > 0)
-      await game.call('correct', (context) => options.correct?.(corrections, context))
+    await game.apply((context) => options.apply(state, { ...context, give }))
+    for (const debt of [...debts, ...corrections]) inventory.owe(debt)
   }
 }

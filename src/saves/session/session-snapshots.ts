@@ -36,10 +36,9 @@ type MarkedSave = Pick<CapturedSave, 'holdings' | 'mark'>
 
 /** The game's state at one moment. It needs a mark before the scope's next operation. */
 export interface Snapshot {
-  readonly state: unknown
-  /** The state in its envelope as JSON, in a session with an inventory. */
-  readonly json: string | undefined
-  readonly holdings: Holdings | undefined
+  /** The state in its envelope as JSON. */
+  readonly json: string
+  readonly holdings: Holdings
   readonly moment: SaveMoment
   /**
    * Whether all provisional withdrawals are finished. Otherwise a compensation could still be logged later, even in a
@@ -52,7 +51,7 @@ export interface Snapshot {
 
 /** A snapshot with its mark. */
 export interface Capture extends CapturedSave {
-  readonly json: string | undefined
+  readonly json: string
   readonly durable: () => Promise<void>
 }
 
@@ -64,7 +63,7 @@ export interface CapturedSession {
   readonly policy: SavePolicy
   readonly state: SessionState
   readonly inherited: InheritedMarks
-  readonly inventory: SessionInventory | undefined
+  readonly inventory: SessionInventory
   readonly markWait: MarkWait
   readonly standIns: StandIns
 }
@@ -92,20 +91,23 @@ export class SessionSnapshots {
   /** The game's state and the content of its inventory at the previous capture. */
   private previous: { readonly state: string; readonly stock: SavedStock } | undefined
   private deals: PlayerDeals | undefined
+  /** The version under which the state is stored. */
+  version: number | undefined
 
   constructor(
     private readonly parts: SaveParts,
     private readonly session: CapturedSession,
     private readonly options: CheckedSaveOptions,
   ) {
+    this.version = options.version
     this.notes =
       'player' in session.scope ? new SupportNotes(parts, session.id, options.identityComponent) : undefined
   }
 
-  /** Returns the recorder of the session's deals for the ledger, or undefined unless this is a player with an inventory. */
+  /** Returns the recorder of the session's deals for the ledger, or undefined unless this is a player. */
   countDeals(): PlayerDeals | undefined {
     const { notes, parts, session } = this
-    if (!notes || !parts.recorder || !session.inventory) return undefined
+    if (!notes || !parts.recorder) return undefined
     this.deals ??= new PlayerDeals(parts, parts.recorder.deals, {
       key: session.key,
       inventory: session.inventory,
@@ -120,31 +122,31 @@ export class SessionSnapshots {
     const { freedIds, host, log, unfinishedWithdrawals } = this.parts
     const { inventory, key, scope } = this.session
     const { isLast } = occasion
-    inventory?.settle()
+    inventory.settle()
     // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
     const isSettled = unfinishedWithdrawals(key).length === 0
     if (isLast && isSettled) this.notes?.ended()
     const { json, state } = this.serialise()
     this.savedJson = undefined
-    if (inventory) this.requireInventoryIn(state, inventory)
+    const stock = this.requireInventoryIn(state, inventory)
     if (isLast) log.fence.close(key, scope)
     if (isLast) this.parts.spreadMoves()
     // Every save asks about the freed ids, so that the answer is up to date for the last one.
     const isClean = freedIds.areKnownEverywhere(key) && isSettled && isLast
-    const holdings = this.previous && this.holdings(this.previous.stock)
+    const holdings = this.holdings(stock)
     const moment = { timeMs: host.environment.clock.wallMs(), ...occasion }
-    return { state, json, holdings, moment, isSettled, isClean }
+    return { json, holdings, moment, isSettled, isClean }
   }
 
   /** @throws as `beginMark` */
-  mark({ holdings, isClean, json, moment, state }: Snapshot): Capture {
-    const save = this.marked(json === undefined ? state : JSON.parse(json), json, isClean)
+  mark({ holdings, isClean, json, moment }: Snapshot): Capture {
+    const save = this.marked(JSON.parse(json), isClean)
     this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark: save.mark }]
-    return { ...save, holdings, moment }
+    return { ...save, json, holdings, moment }
   }
 
   /** As `mark`, without the journal. */
-  standIn({ holdings, isClean, json, moment, state }: Snapshot): Capture {
+  standIn({ holdings, isClean, json, moment }: Snapshot): Capture {
     const { standIns } = this.session
     const copies = moment.copies?.map((copy) =>
       standIns.isAfterAnchor(parseSaveMark(copy.mark)!.checkpoint)
@@ -154,7 +156,7 @@ export class SessionSnapshots {
     const mark = this.aliasMark(isClean)
     this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark }]
     return {
-      state: json === undefined ? state : JSON.parse(json),
+      state: JSON.parse(json),
       json,
       mark,
       durable: () => Promise.resolve(),
@@ -171,8 +173,8 @@ export class SessionSnapshots {
   }
 
   /** Gives a mark of this session to the save that it has loaded. @throws as `beginMark` */
-  claimOf(state: unknown, debts: readonly SaveDebt[], version: number): Capture {
-    return this.marked(this.envelope(state, debts, version), undefined, false)
+  claimOf(state: unknown, debts: readonly SaveDebt[], version: number): Omit<Capture, 'json'> {
+    return this.marked(this.envelope(state, debts, version), false)
   }
 
   /**
@@ -180,18 +182,17 @@ export class SessionSnapshots {
    * before the next save's.
    */
   copy(): Omit<RequestedCopy, 'reason'> {
-    const { json, state } = this.serialise()
-    const copied: unknown = JSON.parse(json ?? strictJson(state))
-    const mark = this.session.standIns.areDue ? this.aliasMark() : this.marked(copied, json, false).mark
+    const copied: unknown = JSON.parse(this.serialise().json)
+    const mark = this.session.standIns.areDue ? this.aliasMark() : this.marked(copied, false).mark
     return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
   }
 
   /** The bytes that a save would have now. @throws as `take` */
   measure(): number {
-    const { json, state } = this.serialise()
+    const { json } = this.serialise()
     // A save also fails if its containers cannot be counted.
-    this.session.inventory?.count()
-    return Buffer.byteLength(json ?? strictJson(state))
+    this.session.inventory.count()
+    return Buffer.byteLength(json)
   }
 
   /** Records that this save is stored, and that no later snapshot has been taken. */
@@ -231,7 +232,7 @@ export class SessionSnapshots {
   /** `loaded` is the save with which the player goes on. It is compared with the `last` snapshot, or else with the live inventory. */
   reportOutflow(why: string, last: Snapshot | undefined, loaded = this.stored): void {
     const { inventory } = this.session
-    if (!loaded?.holdings || !inventory) return
+    if (!loaded?.holdings) return
     try {
       reportOutflow(
         this.parts,
@@ -249,10 +250,10 @@ export class SessionSnapshots {
   }
 
   private holdings(stock: SavedStock): Holdings {
-    return { stock, debts: this.session.inventory?.debts() ?? [], outcomes: this.session.inherited.unsaved }
+    return { stock, debts: this.session.inventory.debts(), outcomes: this.session.inherited.unsaved }
   }
 
-  private marked(state: unknown, json: string | undefined, isClean: boolean): Capture {
+  private marked(state: unknown, isClean: boolean): Omit<Capture, 'json'> {
     const { parts, session } = this
     // Each retry would otherwise add a record to the queue of a journal that hangs.
     parts.disk.requireNotStuck()
@@ -260,7 +261,6 @@ export class SessionSnapshots {
     const { durable, facts } = beginMark(parts, session.key, 'managed')
     return {
       state,
-      json,
       mark: this.saveMarkOf(facts, isClean),
       durable: () => session.markWait.until(facts, durable(writeDeals)),
       outcomes: session.inherited.unsaved,
@@ -279,7 +279,7 @@ export class SessionSnapshots {
   private envelope(
     state: unknown,
     debts: readonly SaveDebt[],
-    version = this.options.version,
+    version = this.version,
   ): SaveEnvelope<unknown> {
     // A take-over would not wait for operation ids that the undo of an earlier session has freed, so all hosts must
     // know of that first.
@@ -294,8 +294,8 @@ export class SessionSnapshots {
     )
   }
 
-  /** With an inventory the state is serialised at once, so that a game which returns its live objects is safe too. */
-  private serialise(): Pick<Snapshot, 'state' | 'json'> {
+  /** The state is serialised at once, so that a game which returns its live objects is safe too. */
+  private serialise(): { readonly state: unknown; readonly json: string } {
     const { inventory } = this.session
     this.isTaking = true
     try {
@@ -305,22 +305,23 @@ export class SessionSnapshots {
       const hints = this.options.isDescribed
         ? { ofNaN: IF_FIELD_IS_NEW, rebuilder: 'revive()' }
         : { rebuilder: 'apply()' }
-      return { state, json: inventory && strictJson(this.envelope(state, inventory.debts()), hints) }
+      return { state, json: strictJson(this.envelope(state, inventory.debts()), hints) }
     } finally {
       this.isTaking = false
     }
   }
 
   /**
-   * Throws if the inventory has changed and the state has not. Saving such a state would make only the storages' side
+   * Returns the stock. Throws if the inventory has changed and the state has not, because saving such a state would make only the storages' side
    * of its moves final.
    */
-  private requireInventoryIn(state: unknown, inventory: SessionInventory): void {
+  private requireInventoryIn(state: unknown, inventory: SessionInventory): SavedStock {
     const now = { state: contentHash(JSON.stringify(state)), stock: inventory.stock() }
     if (now.state === this.previous?.state && now.stock.differsFrom(this.previous.stock))
       throw new InvalidArgumentError(
         `not saved, because the inventory of ${this.session.key} has changed and ${termsOf(this.options).snapshot} has not; ${termsOf(this.options).remedyOfIgnoredItems}`,
       )
     this.previous = now
+    return now.stock
   }
 }

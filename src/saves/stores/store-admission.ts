@@ -40,7 +40,6 @@ export interface AdmissionParts extends ComparisonParts {
   readonly hasLinkWithFeature: (feature: string) => boolean
 }
 
-type Warning = `${'former' | 'unidentified'} ${SaveKind}`
 type Wait = { readonly signal: AbortSignal; readonly timeoutMs: number }
 
 /**
@@ -57,7 +56,7 @@ export class StoreAdmission {
   /** The runs of steps that are under way, by kind and store. Each belongs to one load. */
   private readonly inquiries = new Map<string, Promise<StepResults>>()
   private readonly admitted = new Set<SaveKind>()
-  private readonly warned = new Set<Warning>()
+  private readonly warnedOfUnidentified = new Set<SaveKind>()
   private hasAwaitedGroup = false
   private hasAwaitedRecords = false
   private lacksMajority = false
@@ -96,8 +95,8 @@ export class StoreAdmission {
     labels: readonly OpenedStore[],
     options: Wait & Omit<Load, 'holds' | 'labels'>,
   ): Promise<void> {
-    const { onlyMeshStore, refusesForeignFormer, signal, timeoutMs } = options
-    const load = { holds: kindOf(scope), labels, onlyMeshStore, refusesForeignFormer }
+    const { onlyMeshStore, signal, timeoutMs } = options
+    const load = { holds: kindOf(scope), labels, onlyMeshStore }
     const wait = { signal, timeoutMs }
     if (labels.some(({ identity }) => identity)) await this.awaitLocalFacts(scope, load, wait)
     const key = `${load.holds} ${labels.at(-1)?.identity}`
@@ -263,9 +262,10 @@ export class StoreAdmission {
     if (load.onlyMeshStore || !this.refused.get(holds)?.load.onlyMeshStore) this.refused.delete(holds)
     this.admitted.add(holds)
     this.known.record(holds, labels)
-    if (verdict.warning) this.warnOnce(`former ${holds}`, verdict.warning)
     const message = store && describeUnidentified(store)
-    if (message) this.warnOnce(`unidentified ${holds}`, { message, remedy: REMEDY_OF_UNIDENTIFIED })
+    if (!message || this.warnedOfUnidentified.has(holds)) return
+    this.warnedOfUnidentified.add(holds)
+    this.parts.logger.warn({}, `${message}. ${REMEDY_OF_UNIDENTIFIED}`)
   }
 
   /**
@@ -275,7 +275,7 @@ export class StoreAdmission {
   private async reportLeftBehind(scope: string, labels: readonly OpenedStore[]): Promise<void> {
     const { environment, logger } = this.parts
     const findUnmoved = labels.length === 1 ? labels[0]!.findUnmoved : undefined
-    if (!findUnmoved || !(this.known.hasAllowedFormer || this.warned.has(`former ${kindOf(scope)}`))) return
+    if (!findUnmoved || !this.known.hasAllowedFormer) return
     try {
       const former = await withTimeLimit(environment.scheduler, FORMER_READ_MS, findUnmoved)
       if (former)
@@ -289,11 +289,6 @@ export class StoreAdmission {
         'the former store has not said whether it has another save of this id',
       )
     }
-  }
-
-  private warnOnce(warning: Warning, { message, remedy }: StoreRefusal): void {
-    if (!this.warned.has(warning)) this.parts.logger.warn({}, `${message}. ${remedy}`)
-    this.warned.add(warning)
   }
 }
 

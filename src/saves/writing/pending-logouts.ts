@@ -19,12 +19,3 @@ export class PendingLogouts {
     }
   }
 }
-
-/** Returns the length of a state as JSON, or 0 if it is not JSON, as a session without an inventory allows. */
-export function charactersOf(state: unknown): number {
-  try {
-    return JSON.stringify(state, (_, value) => (typeof value === 'bigint' ? String(value) : value)).length
-  } catch {
-    return 0
-  }
-}

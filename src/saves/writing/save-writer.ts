@@ -37,7 +37,7 @@ export interface CapturedSave {
   readonly mark: SaveMark
   /** The reconciliations that this save contains, and the stored one may lack. */
   readonly outcomes: readonly FinishedHandover[]
-  /** Undefined in a session without an inventory. */
+  /** Undefined for the claim of a take-over. */
   readonly holdings?: Holdings | undefined
   /** Undefined for the claim of a take-over, which stores the state that it has loaded. */
   readonly moment?: SaveMoment
@@ -136,13 +136,13 @@ export class SaveWriter {
   }
 
   /**
-   * Repeats the last save until it is stored or given up. `characters` gives its length as JSON, and `onDelayed` makes
+   * Repeats the last save until it is stored or given up. `characters` is its length as JSON, and `onDelayed` makes
    * `close` reject while the attempts go on.
    * @throws as `write`
    */
   async writeLast(
     save: CapturedSave,
-    characters: () => number,
+    characters: number,
     onDelayed: (error: unknown) => void,
   ): Promise<void> {
     const { pendingLogouts, host, logger } = this.parts
@@ -156,7 +156,7 @@ export class SaveWriter {
         if (outcome.kind === 'failed') throw error
         this.outage = error instanceof SaveCallbackError ? error : undefined
         if (outcome.hasStalled) onDelayed(this.isStalled ? this.stalledError() : error)
-        if (outcome.kind === 'background') releaseReservation ??= pendingLogouts.reserve(characters())
+        if (outcome.kind === 'background') releaseReservation ??= pendingLogouts.reserve(characters)
         const isOverLimit = outcome.kind === 'background' && !releaseReservation
         if (outcome.kind === 'give-up' || isOverLimit || this.session.failures.shouldAbandonLastSave(error)) {
           this.hasAbandonedStalledWrite = this.isStalled
@@ -198,15 +198,14 @@ export class SaveWriter {
   }
 
   stalledError(): SaveWriteStalledError {
-    const { callbackTimeoutMs, comparesAndSwaps } = this.options
-    const end = comparesAndSwaps ? 'the store has accepted it or a repetition of it' : 'that call has settled'
+    const { callbackTimeoutMs } = this.options
     // Until the first write is stored, nothing in the save tells other servers to ask this one.
     const meanwhile = this.saved
       ? 'No server can open the save'
       : 'This server cannot open the save, and no other should,'
     return new SaveWriteStalledError(
       `${termsOf(this.options).write} of ${this.session.key} has not answered within ${callbackTimeoutMs} ms and may still take effect. ` +
-        `${meanwhile} until ${end}; stopping this node ends the session as a crash would`,
+        `${meanwhile} until the store has accepted it or a repetition of it; stopping this node ends the session as a crash would`,
     )
   }
 
@@ -261,16 +260,14 @@ export class SaveWriter {
     const isOwn = write.kind === 'send' || replaces === save.mark.text
     const written = { state: isOwn ? save.state : lastRead?.state, mark }
     const call = async (context: SaveCallContext): Promise<Event> => {
-      // A driver may reject at the signal while its query still runs. That is safe only with compare-and-swap, so other
-      // stores get no timeout.
-      const signal = this.state.policy.comparesAndSwaps ? context.signal : this.game.stopped
+      const { signal } = context
       let failure: Failure | undefined
       try {
         await this.options.write(written, { replaces, signal, moment: isOwn ? save.moment : undefined })
       } catch (error) {
         failure = failureOf(error)
       }
-      if (context.signal.aborted) this.handle({ kind: 'late-answer', write, failure })
+      if (signal.aborted) this.handle({ kind: 'late-answer', write, failure })
       return failure ? { kind: 'failed', failure } : { kind: 'acknowledged' }
     }
     return this.game

@@ -78,7 +78,6 @@ t.test('a departure lets a lent open finish that is already under way', async (t
   })
   const read = () => answered.then(() => saves.of('ann').read())
   adminAccess(zone).lendSaves((_, options) => open(zone, 'ann', {}, { ...options, read }))
-  void zone.saves.reconciler.reconcileInBackground()
   await mesh.pass(100)
   const stopping = zone.stop({ depart: true })
   await mesh.pass(300)

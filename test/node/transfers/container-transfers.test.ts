@@ -125,7 +125,8 @@ for (const direction of ['input', 'output'] as const) {
         {
           read: () => stored,
           apply: (state) => (chest.items = { ...(state ?? { [ORE]: 500 }) }),
-          correct: () => t.fail('everything can be undone'),
+          inventory: chest,
+          comparesAndSwaps: true,
           snapshot: () => ({ ...chest.items }),
           write: (save) => (stored = save),
         },
@@ -136,11 +137,11 @@ for (const direction of ['input', 'output'] as const) {
     await link(mesh, node, { direction })
     node.storage('vault').deposit(ORE, 500)
     const session = await load(node)
-    node.containers.attach(chest, { ...PLACE, scope: session.scope, signal: session.signal })
+    node.containers.attach(chest, { ...PLACE, session })
     await mesh.pass(2_000)
     await mesh.passUntil(session.save())
     await mesh.pass(2_000)
-    t.not(chest.items[ORE], stored!.state[ORE], 'items have moved since the save')
+    t.not(chest.items[ORE], (stored!.state.state as never)[ORE], 'items have moved since the save')
     mesh.crash('a')
     const restarted = await mesh.start('a')
     await load(restarted)

@@ -140,23 +140,6 @@ t.test('a cut waits for a run, also for one that needs a run of the other member
   t.same(await stored('ann', 'bob'), [97, 103])
 })
 
-t.test('sessions without an inventory make deals too', async (t) => {
-  const { until, zone } = await world(t)
-  const saves = memorySaves()
-  const coins = { a: 5, b: 0 }
-  const open = (player: 'a' | 'b') =>
-    until(
-      zone.node.saves.open(
-        { player },
-        { ...saves.of(player), apply() {}, correct() {}, snapshot: () => coins[player] },
-      ),
-    )
-  const [a, b] = [await open('a'), await open('b')]
-  zone.node.saves.together([a, b], () => Object.assign(coins, { a: 2, b: 3 }))
-  await until(a.close())
-  t.match([await saves.of('a').read(), await saves.of('b').read()], [{ state: 2 }, { state: 3 }])
-})
-
 t.test('a debt takes from its own container first, and then from the others', async (t) => {
   const { ann, mesh } = await world(t)
   ann.state.gear[GEM] = 10

@@ -105,7 +105,7 @@ for (const [what, passOn] of Object.entries(PASSED_ON))
       { kind: 'unreconciled', detail: /world:overworld\/0,0.*finds no such saves/ },
     ])
     const slots: Items = {}
-    await mesh.passUntil(world.open(servers.game, chunks, CHUNK, slots, { refuseOutdated: true }))
+    await mesh.passUntil(world.open(servers.game, chunks, CHUNK, slots))
     t.same([slots, await world.gemsWith(slots), await world.gaps()], [{ [GEM]: 64 }, 64, []])
   })
 

@@ -1,0 +1,31 @@
+/** What a server must have heard from its mesh before it loads saves, or undoes the moves of its earlier runs. */
+
+import { AbortedError, NotRunningError } from '../../base/model/errors.js'
+import { Deadline } from '../../base/util/deadline.js'
+import type { NodeCore } from '../node-core.js'
+
+const FIRST_LINK_MS = 10_000
+
+/** Until its first link, the others take a new server for the former one of its name, and never have its unsaved moves undone. */
+export async function awaitFirstLink(core: NodeCore, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) throw new AbortedError('the load was aborted')
+  const expired = () =>
+    new NotRunningError(
+      'this server has a new data directory, and admits nobody until it has met its mesh; check its peers and the secret, and try again',
+    )
+  const deadline = new Deadline({ timeoutMs: FIRST_LINK_MS, signal, environment: core.environment, expired })
+  await deadline.wait(core.ready).finally(() => deadline.dispose())
+}
+
+/** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */
+export async function isLogConfirmed(core: NodeCore): Promise<boolean> {
+  const { durableState, groups, readiness, registry } = core
+  if (!readiness.reached || durableState.committer.numberingHeld) return false
+  // Without a majority, the peer that has answered may not have heard of a retirement.
+  const hasMajority = () =>
+    registry.parts.store.barrier().then(
+      () => true,
+      () => false,
+    )
+  return (!groups.hasHeardOfGroup || (await hasMajority())) && core.isWritable
+}

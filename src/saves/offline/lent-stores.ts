@@ -1,0 +1,99 @@
+import { remember } from '../../base/util/remember.js'
+import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
+import type { CheckedSaveOptions, SaveStore, SessionOptions } from '../save-options.js'
+
+/** The most ended sessions whose stores are kept. Beyond that, the oldest save waits for its next load. */
+const MAX_ENDED = 16_384
+
+/** The place of one save in a store that has many. */
+interface Shelved {
+  readonly id: string
+  readonly read: object
+  readonly of: (id: string) => SaveStore<unknown>
+}
+
+const SHELVED = Symbol.for('silo-mesh.shelved-save')
+
+/**
+ * Tells how to reach the other saves of a store. This is attached to its very functions, so that a game which wraps one, perhaps
+ * to encrypt its saves, is never bypassed.
+ */
+export function shelve<Store extends Pick<SaveStore<unknown>, 'read' | 'write'>>(
+  store: Store,
+  { id, of }: Omit<Shelved, 'read'>,
+): Store {
+  Object.assign(store.write, { [SHELVED]: { id, of, read: store.read } })
+  return store
+}
+
+/** What a later session needs of the options of an earlier one. It leaves out the callbacks, which hold the game's state. */
+type Tuning = ReturnType<typeof tuningOf>
+
+/**
+ * The stores that sessions have *lent* by being opened. Through them the node reconciles a save whose session has ended without a
+ * last save, although the game has lent it no `open`.
+ */
+export class LentStores {
+  /** By scope, the store of a session that has left its save unreconciled. The next clean end removes it. */
+  private readonly ofEnded = new Map<string, SaveStore<unknown> & Tuning>()
+  /** For players and for worlds, the store of all their saves, which also has those of earlier runs. */
+  private readonly shelves = new Map<string, Pick<Shelved, 'of'> & { readonly tuning: Tuning }>()
+
+  /** Notes a login, and returns whether it is the first to show the store of all players, or of all worlds. */
+  opened(scope: CheckpointScope, options: CheckedSaveOptions): boolean {
+    const shelved = (options.write as { [SHELVED]?: Shelved })[SHELVED]
+    const [kind, id] = kindAndId(scope)
+    // Any other save with the same id might be that of another player, or an older copy.
+    if (!options.onlyMeshStore || shelved?.read !== options.read || shelved.id !== id) return false
+    const isFirst = !this.shelves.has(kind)
+    this.shelves.set(kind, { of: shelved.of, tuning: tuningOf(options) })
+    return isFirst
+  }
+
+  stranded(key: string, options: CheckedSaveOptions): void {
+    const { comparesAndSwaps, read, write } = options
+    remember(this.ofEnded, key, { comparesAndSwaps, read, write, ...tuningOf(options) }, MAX_ENDED)
+  }
+
+  reconciled(key: string): void {
+    this.ofEnded.delete(key)
+  }
+
+  /** The options that open a save through the store of its own last session. */
+  ofLastSession(key: string): (() => SessionOptions<unknown>) | undefined {
+    const store = this.ofEnded.get(key)
+    return store && (() => opaqueSession(store))
+  }
+
+  /** The options that open a save through the store that other saves of its kind are in. */
+  ofOtherSessions(key: string): (() => SessionOptions<unknown>) | undefined {
+    const [kind, id] = kindAndId(scopeOfKey(key))
+    const shelf = this.shelves.get(kind)
+    return shelf && (() => opaqueSession({ ...shelf.of(id), ...shelf.tuning }))
+  }
+}
+
+function kindAndId(scope: CheckpointScope): [kind: string, id: string] {
+  return 'player' in scope ? ['player', scope.player] : ['world', scope.world]
+}
+
+function tuningOf(options: CheckedSaveOptions) {
+  const { callbackTimeoutMs, identityComponent, onlyMeshStore, takeOverAfterMs, takeOverSilentAfterMs } =
+    options
+  return { callbackTimeoutMs, identityComponent, onlyMeshStore, takeOverAfterMs, takeOverSilentAfterMs }
+}
+
+/** The state is stored again as it is. Without any container, every correction stays a debt until the game's next load. */
+function opaqueSession(store: SaveStore<unknown> & Tuning): SessionOptions<unknown> {
+  let state: unknown
+  return {
+    ...store,
+    isOpaque: true,
+    acceptUpToVersion: Number.MAX_SAFE_INTEGER,
+    inventory: new Map(),
+    apply(saved) {
+      state = saved
+    },
+    snapshot: () => state,
+  }
+}
