@@ -1,4 +1,5 @@
 import { MOVED_FILE } from '../../src/durable/commit/copied-directory.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { FaultInjector } from '../faults/injector.js'
 import type { Run } from './run.js'
 
@@ -26,6 +27,11 @@ export async function copyAlone(
   injector.repair(others.map(({ number }) => number))
   let agreedUs: number | undefined
   const agree = () => {
+    // A process that was refused beside its original stays out until the operator restarts it.
+    if (copy.node && coreOf(copy.node).links.staysOut) {
+      copy.kill()
+      copy.start()
+    }
     agreedUs = areEqual(run) ? (agreedUs ?? run.nowUs) : undefined
     return agreedUs !== undefined && run.nowUs - agreedUs >= STABLE_MS * 1000
   }
