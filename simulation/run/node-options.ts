@@ -1,14 +1,21 @@
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { kindFor } from '../../src/server/settings.js'
 import { worldsAtStart } from './for-worlds.js'
+import type { RunOptions } from './options.js'
 import { RESOLVERS } from './resolvers.js'
 import type { Run } from './run.js'
 import { judgingLogger } from './swallowed-errors.js'
 
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
+const WITH_GAME_SERVERS: ReadonlySet<string> = new Set(['cheats', 'deals', 'factory'])
 /** These workloads check the ledgers by themselves. */
-const READ_LEDGERS: ReadonlySet<string> = new Set(['rollbacks', 'histories', 'containers'])
+const READ_LEDGERS: ReadonlySet<string> = new Set([
+  'rollbacks',
+  'histories',
+  'containers',
+  ...WITH_GAME_SERVERS,
+])
 
 /** What a server of the run is started with. */
 export function nodeOptions(run: Run, server: number, generation: number): MeshNodeOptions {
@@ -32,19 +39,20 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
       disposable: true,
       retireAfterMs: options.disposables.retireAfterMs,
     }),
-    ledger: options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload) ? {} : false,
-    ...(['ageing', 'cheats', 'deals', 'factory'].includes(options.workload) && {
+    ...ledgerOf(options, server),
+    ...((options.workload === 'ageing' || WITH_GAME_SERVERS.has(options.workload)) && {
       logger: judgingLogger(run, server),
     }),
-    ...(['cheats', 'deals', 'factory'].includes(options.workload) && ofGameServer(run, server)),
+    ...(WITH_GAME_SERVERS.has(options.workload) && kindFor({ found: options.keepers!.includes(server) })),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
 }
 
-/** What `startServer` adds to the defaults of a node. */
-function ofGameServer({ options }: Run, server: number): Partial<MeshNodeOptions> {
-  return { ledger: {}, ...kindFor({ found: options.keepers!.includes(server) }) }
+/** A server whose ledger is read keeps one, even in memory. */
+function ledgerOf(options: RunOptions, server: number): Partial<MeshNodeOptions> {
+  if (options.ledgers[server] || options.hasDesk || READ_LEDGERS.has(options.workload)) return { ledger: {} }
+  return options.withoutLedger?.includes(server) ? { ledger: false } : {}
 }
 
 /** How it reaches the other servers. */

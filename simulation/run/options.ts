@@ -11,6 +11,7 @@ import { drawDisk, drawNetwork } from './draw-hardware.js'
 import { drawStrangeOffsets } from './expiry-options.js'
 import type { SharedStore } from './for-backends.js'
 import { HUNTS } from './hunts.js'
+import { drawOptingOut } from './opting-out.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy } from './sleep-sooner.js'
 import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
@@ -108,8 +109,10 @@ export interface RunOptions {
   readonly hasTraders?: boolean
   /** The most comparisons, and the most operations, of one strong transaction. Default: those of production. */
   readonly mostOperations?: number
-  /** Servers that keep a ledger of what is done on them. */
+  /** Whether the checker `ledger-true` reads the ledger of each server. */
   readonly ledgers: readonly boolean[]
+  /** The servers that turn off their ledger, unless the workload reads it. */
+  readonly withoutLedger?: readonly number[]
   /** The `Tuning.busyMoves` of all servers, and those that turn off `beats` and `preloadOnTake`. */
   readonly beats?: { readonly without: readonly number[]; readonly busyMoves: number }
   /** Whether the faults include full, slow and hung disks. */
@@ -158,7 +161,12 @@ export function drawRunOptions(seed: number, workload: string): RunOptions {
   if (unpacked) return withPacks(drawRunOptions(seed, unpacked), new SeededRandom(seed).fork('packs'))
   const options = withMembers(drawForWorkload(seed, workload), new SeededRandom(seed).fork('members'))
   const faults = withAmbushes(options, options.names.length, new SeededRandom(seed).fork('ambushes'))
-  return { ...options, faults }
+  const ledgers = new SeededRandom(seed).fork('without-ledger')
+  return {
+    ...options,
+    faults,
+    ...(ledgers.chance(0.5) && { withoutLedger: drawOptingOut(options, ledgers) }),
+  }
 }
 
 function drawForWorkload(seed: number, workload: string): RunOptions {
