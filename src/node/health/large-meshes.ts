@@ -18,7 +18,7 @@ export function* checkHubLoad({ load, status }: HealthFacts): Iterable<Problem> 
     return
   const { serverId } = status
   const remedies = [
-    load.usesRounds ? [] : "Set `rounds` on all servers, or pass `defaults: '0.10'`.",
+    load.usesRounds ? [] : 'Set `rounds` to true on all servers.',
     load.isHub
       ? `Set \`hub: 'never'\` on ${serverId}, and \`hub: 'prefer'\` on servers that have a core to spare.`
       : `Move the game of ${serverId} elsewhere, or give it a faster core.`,

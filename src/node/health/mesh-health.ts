@@ -7,7 +7,7 @@ import { Monitor } from '../status/monitor.js'
 import { isAway } from './absences.js'
 import { type Advice, adviseStores, adviseUncheckedStores } from './advice.js'
 import type { HealthFacts } from './health-facts.js'
-import { adviseProtections, type Protections, protectionsOf, withUnmentioned } from './protections.js'
+import { adviseProtections, type Protections, protectionsOf } from './protections.js'
 import { type Finding, type Health, healthOf, judge } from './verdict.js'
 
 /** How long a server that was asked waits for a fresh survey, before it answers with the previous one. */
@@ -91,8 +91,7 @@ export async function judgeMesh(
   const [answers] = await Promise.all([askServers(core, monitor.facts(), false), monitor.survey()])
   const facts = monitor.facts()
   const protections = new Map([[core.config.serverId, protectionsOf(core)]])
-  for (const [server, report] of answers)
-    if (report?.protections) protections.set(server, withUnmentioned(report.protections))
+  for (const [server, report] of answers) if (report?.protections) protections.set(server, report.protections)
   const { admission, stores } = core.saves
   const unchecked = [
     admission.comparison.unchecked,

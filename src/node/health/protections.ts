@@ -7,14 +7,8 @@ import type { Advice } from './advice.js'
 const ofSessions = (option: string, byHand = `\`${option}\``) =>
   [`Pass ${byHand} to the sessions`, `Remove \`${option}\` from \`player.session\``] as const
 
-const ofNodes = (option: string, key: string, defaults: string) =>
-  [
-    `With version 0.10.0 or later, set \`${key}\` in config.json or silo-mesh.properties. In a Node.js game, pass \`${option}\``,
-    `Pass \`defaults: '${defaults}'\` or later, and remove \`${option}: false\``,
-  ] as const
-
-/** What a server that lacks each protection is missing, how it gets it by hand, and how it gets it with `startServer`. */
-const PROTECTIONS = {
+/** What a server that lacks each optional protection is missing, how it gets it by hand, and how it gets it with `startServer`. */
+const OPTIONAL = {
   ledger: [
     'a ledger, so moves there cannot be traced or rolled back',
     'Set `ledger: {}`',
@@ -48,17 +42,10 @@ const PROTECTIONS = {
     'Pass `PLAYER_OPTIONS` or `maxUnsavedMs` to the sessions',
     'Turn take-over on, or set `maxUnsavedMs` in `player.session`',
   ],
-  refuseOutdated: [
-    'the refusal of outdated saves, so an older copy of a save can double items there',
-    ...ofSessions('refuseOutdated', '`PLAYER_OPTIONS`'),
-  ],
-  refuseMissing: [
-    'the refusal of missing saves, so a player whose save is in another store begins anew there',
-    ...ofSessions('refuseMissing', '`refuseMissing: true`'),
-  ],
   onlyMeshStore: [
     'the refusal of foreign stores, so players can be loaded from the wrong database there',
-    ...ofSessions('onlyMeshStore', '`onlyMeshStore: true`'),
+    'Remove `onlyMeshStore: false` from the sessions, or with 0.10.0 pass true',
+    'Remove `onlyMeshStore` from `player.session`',
   ],
   identityComponent: [
     'an identity for unique items, so a debt there misses an item whose data has changed',
@@ -70,56 +57,79 @@ const PROTECTIONS = {
     'Pass `saves` to `serveAdmin`',
     'Restart the server',
   ],
+} as const
+
+const untilUpgraded = (remedy: string) => `Upgrade each such server of 0.10.0. Until then, ${remedy}.`
+const withDefaults = untilUpgraded("start it with `silo-mesh/server` and `defaults: '0.10'`")
+const withKey = (key: string) =>
+  untilUpgraded(`set \`${key}\` in its config.json or silo-mesh.properties, or pass \`defaults: '0.10'\``)
+
+/** What only a server of 0.10.0 lacks without having asked for it, and the remedy. */
+const OF_UPGRADE = {
+  refuseOutdated: [
+    'the refusal of outdated saves, so an older copy of a save can double items there',
+    untilUpgraded('give its sessions `refuseOutdated: true`'),
+  ],
+  refuseMissing: [
+    'the refusal of missing saves, so a player whose save is in another store begins anew there',
+    untilUpgraded('give its sessions `refuseMissing: true`'),
+  ],
   reconcileAtStart: [
     'the reconciliation at a start, so the unsaved moves of a crash there stay open until their saves are loaded',
-    'Open and close each of `saves.unreconciled()` after a start',
-    'Remove `reconcileAtStart: false`',
+    untilUpgraded('remove `reconcileAtStart: false`'),
   ],
   rationing: [
     'rationing, so machines may get uneven shares of a scarce item',
-    'With version 0.10.0 or later, set `ration_scarce_items` in config.json or silo-mesh.properties. In a Node.js game, pass `rationScarceItems`',
-    "With version 0.10.0 or later, pass `defaults: '0.10'`, and remove `rationScarceItems: false`",
+    withKey('ration_scarce_items'),
   ],
   outlastDisk: [
     'the care for a sick disk, so a full or hung one there loses play and keeps its rights',
-    ...ofNodes('outlastDisk', 'outlast_disk', '0.10'),
+    withKey('outlast_disk'),
   ],
-  rounds: ['rounds, so each of its moves travels by itself', ...ofNodes('rounds', 'rounds', '0.10')],
-  spareKeepers: [
-    'the sparing of keepers, so it may choose one as its hub',
-    ...ofNodes('spareKeepers', 'spare_keepers', '0.10'),
+  rounds: [
+    'rounds, so each of its moves travels by itself',
+    'Set `rounds` to true there. Only a server of 0.10.0 lacks it by default.',
   ],
+  spareKeepers: ['the sparing of keepers, so it may choose one as its hub', withKey('spare_keepers')],
   namesakeStaysOut: [
     "the guard against clones, so a refused process of that name takes the original's place at its next restart",
-    ...ofNodes('namesakeStaysOut', 'namesake_stays_out', '0.9'),
+    withKey('namesake_stays_out'),
   ],
   withholding: [
     'the withholding of unsaved insertions, so a player who makes a state unsaveable can double items there',
-    'Pass `withholdUnsaved` to the node, or in Java to the sessions',
-    "Pass `defaults: '0.9'` or later, and remove `withholdUnsaved: false`",
+    'Upgrade each such server of 0.10.0, and its Java client. A client of your own passes `withholdUnsaved` to the game API. Saves that an engine writes cannot be withheld.',
   ],
   defaultsOf09: [
     'the defaults of 0.9, so unsaved insertions can be doubled there, and its restores give back what deals gave away',
-    'See docs/guide/defaults.md for what to guard against',
-    "Pass the other servers' `defaults`",
+    withDefaults,
   ],
   defaultsOf010: [
     'the defaults of 0.10, so its restores give back what players have used up, and a sick disk there loses play',
-    'See docs/guide/defaults.md for what to guard against',
-    "With version 0.10.0 or later, pass the other servers' `defaults`",
+    withDefaults,
   ],
   defaults: [
-    'the better defaults, so emptied counts are deleted there, and a load there takes a chunk that is being played',
-    'See docs/guide/defaults.md for what to guard against',
-    "Pass the other servers' `defaults`",
+    'the defaults of 0.8, so emptied counts are deleted there, and a load there takes a chunk that is being played',
+    withDefaults,
   ],
+} as const
+
+/** Every server of this release has these. It reports them all the same, because `doctor` of either release compares the reports. */
+const BUILT_IN = {
+  refuseOutdated: true,
+  refuseMissing: true,
+  reconcileAtStart: true,
+  rationing: true,
+  namesakeStaysOut: true,
+  defaults: true,
+  defaultsOf09: true,
+  defaultsOf010: true,
 } as const
 
 /** The node of a game in another process has no program in which to pass the option. */
 const LEDGER_IN_SETTINGS =
   "Set `ledger.max_bytes` in that server's config.json, or in silo-mesh.properties if the jar runs it."
 
-type Name = keyof typeof PROTECTIONS
+type Name = keyof typeof OPTIONAL | keyof typeof OF_UPGRADE
 
 /** A server that lacks the second is not named for the first as well, since one remedy brings both. */
 const COMES_WITH: Partial<Record<Name, Name>> = {
@@ -142,14 +152,13 @@ export type Protections = { readonly [Each in Name]?: boolean | undefined } & {
 export function protectionsOf({ config, directory, gossip, monitor, saves }: NodeCore): Protections {
   const lends = saves.reconciler.open !== undefined
   return {
+    ...BUILT_IN,
     ledger: config.ledger !== undefined,
     log: config.logger !== silentLogger,
     control: monitor !== undefined,
-    rationing: true,
     outlastDisk: config.dataDir === undefined ? undefined : true,
     rounds: directory.members().size > DEFAULT_TUNING.rounds.aboveMembers ? config.rounds : undefined,
     spareKeepers: gossip.place.tier === 'flat' ? undefined : true,
-    namesakeStaysOut: true,
     withholding: lends || saves.logins.hasOpenedPlayer || saves.remote.lastLoginWithholds,
     ...saves.status.described,
     ...saves.logins.lastLogin,
@@ -158,45 +167,32 @@ export function protectionsOf({ config, directory, gossip, monitor, saves }: Nod
   }
 }
 
-/** A version before 0.10.0 lacks the protections of that version, and does not mention them. */
-export function withUnmentioned(reported: Protections): Protections {
-  if (reported.rationing !== undefined) return reported
-  return {
-    ...reported,
-    rationing: false,
-    outlastDisk: false,
-    rounds: false,
-    spareKeepers: false,
-    ...(reported.isDescribed && { defaultsOf010: false }),
-  }
-}
-
 /** Names what some servers lack and others have. */
 export function adviseProtections(servers: ReadonlyMap<string, Protections>): Advice[] {
-  return Object.entries(PROTECTIONS).flatMap(([key, [what, byHand, inDescription]]) => {
-    const name = key as Name
-    if (![...servers.values()].some((has) => has[name] ?? (PRESUMED.has(name) && has.lentSaves))) return []
-    const adviceFor = (isDescribed: boolean, remedy: string): Advice[] => {
-      const wider = COMES_WITH[name]
-      const isNamedAnyway = (has: Protections) =>
-        wider !== undefined && has[wider] === false && [...servers.values()].some((other) => other[wider])
-      const lacking = [...servers].flatMap(([server, has]) =>
-        has[name] === false && !isNamedAnyway(has) && (has.isDescribed ?? false) === isDescribed
-          ? [server]
-          : [],
-      )
-      if (lacking.length === 0) return []
-      const names = firstFew(lacking)
-      const message = `unlike other servers, ${names} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
-      return [{ topic: 'protections', message, remedy }]
-    }
-    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`${name === 'rationing' || name in COMES_WITH ? " and `defaults: '0.10'`" : ''}.`
+  const someHave = (name: Name) =>
+    [...servers.values()].some((has) => has[name] ?? (PRESUMED.has(name) && has.lentSaves))
+  const adviceOn = (name: Name, what: string, remedy: string, isDescribed?: boolean): Advice[] => {
+    const wider = COMES_WITH[name]
+    const isNamedAnyway = (has: Protections) => wider !== undefined && has[wider] === false && someHave(wider)
+    const isOfKind = (has: Protections) =>
+      isDescribed === undefined || (has.isDescribed ?? false) === isDescribed
+    const lacking = [...servers].flatMap(([server, has]) =>
+      has[name] === false && !isNamedAnyway(has) && isOfKind(has) ? [server] : [],
+    )
+    if (lacking.length === 0 || !someHave(name)) return []
+    const message = `unlike other servers, ${firstFew(lacking)} ${lacking.length > 1 ? 'run' : 'runs'} without ${what}`
+    return [{ topic: 'protections', message, remedy }]
+  }
+  const optional = Object.entries(OPTIONAL).flatMap(([name, [what, byHand, inDescription]]) => {
+    const inProgram = `${byHand} there, or start the server with \`silo-mesh/server\`.`
+    const remedy = name === 'ledger' ? `${LEDGER_IN_SETTINGS} In a Node.js game: ${inProgram}` : inProgram
     return [
-      ...adviceFor(
-        false,
-        name === 'ledger' ? `${LEDGER_IN_SETTINGS} In a Node.js game: ${inProgram}` : inProgram,
-      ),
-      ...adviceFor(true, `${inDescription} there.`),
+      ...adviceOn(name as Name, what, remedy, false),
+      ...adviceOn(name as Name, what, `${inDescription} there.`, true),
     ]
   })
+  const ofUpgrade = Object.entries(OF_UPGRADE).flatMap(([name, [what, remedy]]) =>
+    adviceOn(name as Name, what, remedy),
+  )
+  return [...optional, ...ofUpgrade]
 }

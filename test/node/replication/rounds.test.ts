@@ -10,7 +10,7 @@ import {
 } from '../../../src/index.js'
 import { Replicator } from '../../../src/mesh/gossip/core/replicator.js'
 import { FEEDER_LATE_MS, FIRST_COPIES } from '../../../src/mesh/gossip/core/rounds/own-moves.js'
-import { adviseProtections, protectionsOf, withUnmentioned } from '../../../src/node/health/protections.js'
+import { adviseProtections, protectionsOf } from '../../../src/node/health/protections.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing/test-mesh.js'
 import { nonEmpty } from '../../non-empty.js'
@@ -339,10 +339,4 @@ t.test('the advice names a server that does not spare keepers, once the mesh has
   for (const server of 'abcd') nodes.set(server, await onBackend.start(server, { backend, tiersAbove: 3 }))
   await onBackend.pass(3_000)
   t.equal(protectionsOf(coreOf(nodes.get('d')!)).spareKeepers, undefined, 'a backend needs no hubs')
-
-  const beside09 = new Map([
-    ['a', { rounds: true, spareKeepers: true }],
-    ['old', withUnmentioned({})],
-  ])
-  t.match(adviseProtections(beside09), [{ message: /old runs without rounds/ }, { message: /the sparing/ }])
 })
