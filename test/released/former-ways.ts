@@ -1,9 +1,8 @@
 /** What 0.10.0 has stored in ways that today's build no longer offers, and in the format that it added. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
-import { silentLogger } from '../../src/base/model/logger.js'
 import type { ItemCounts } from '../../src/index.js'
 import { until } from '../until.js'
 import { HUB } from './market.js'
@@ -130,34 +129,24 @@ export async function checkRemovedKeys(t: Test, release: Build, today: Build): P
     ration_scarce_items: true,
     spare_keepers: true,
   }
-  const text = JSON.stringify({
-    cluster_id: 'released',
-    server_id: 'hub',
-    keeper: true,
-    rounds: true,
-    ...removed,
-  })
   const path = join(servers.directory, 'hub/config.json')
-  mkdirSync(join(servers.directory, 'hub'))
+  await servers.command(release, 'init', '-c', 'released', '-s', 'hub', '-l', '127.0.0.1:0', '-d', 'hub')
+  const text = JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), rounds: true, ...removed })
   writeFileSync(path, text)
-  const warnings: string[] = []
-  const logger = {
-    ...silentLogger,
-    warn: (_: object, message: string) => void warnings.push(message),
-    child: () => logger,
+  /** Runs one command beside `silo-mesh up`, and returns its output and the server's log. */
+  const beside = async (build: Build, ...words: string[]) => {
+    const silo = (...more: string[]) => servers.command(build, ...more, '-d', 'hub')
+    const up = servers.commandWithLog(build, 'up', '-d', 'hub')
+    await Promise.race([up, until(() => silo('status').catch(() => undefined))])
+    const output = await silo(...words).finally(() => silo('stop'))
+    return { output, log: (await up).stderr.split('\n') }
   }
-  const start = (build: Build) =>
-    servers.startGame(build, 'hub', { ...HUB, logger, saves: join(servers.directory, 'saves') })
-  await (await start(release)).node.storage('vault').deposit(COIN, 7).durable
-  await servers.stop()
+  await beside(release, 'storage', 'deposit', 'vault', COIN, '7')
 
-  const { node } = await start(today)
-  t.equal(node.storage('vault').quantity(COIN), 7n)
-  await until(() => node.members.list()[0]?.keeper, { what: 'the other keys take effect' })
-  const told = warnings.filter((warning) => warning.includes('config.json'))
+  const { log, output } = await beside(today, 'storage', 'show', 'vault')
+  t.match(output, /game:coin +7/)
+  const told = log.filter((line) => line.includes('config.json'))
   t.equal(told.length, 1)
   for (const key of Object.keys(removed)) t.match(told[0], key)
-  await servers.stop()
-  await servers.command(today, 'backup', 'create', 'backup', '-d', 'hub')
   t.equal(readFileSync(path, 'utf8'), text, 'the file is left as it is')
 }

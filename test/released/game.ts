@@ -109,7 +109,9 @@ export async function checkGame(t: Test, place: Place, release: Build, today: Bu
   const lines = await hopperLines(hub)
   t.match(lines, [{ amount: 1n }, { amount: 2n }, { amount: 4n }])
   t.has(lines, played.lines, 'the sum gives the lines that the release has read from it')
-  await hub.node.players.restore(PLAYER, { to: played.copy.id, saves: hub.saves, ...PATIENT })
+  const request = { to: played.copy.id, saves: hub.saves, ...PATIENT }
+  await t.rejects(hub.node.players.restore(PLAYER, request), /deals of a session on server hub have no lines/)
+  await hub.node.players.restore(PLAYER, { ...request, acceptDoubling: true })
   t.same((await hub.logIn(PLAYER)).state.bag, { [DIAMOND]: 54, [SWORD]: 1 })
   await servers.stop()
 }

@@ -58,7 +58,9 @@ export async function checkEarlierSaves(
   const store = storesOf(today, { keepEarlier: {} })
   t.strictSame(await store.earlier('stéve'), kept)
   const saves: LentSaves = { store, open: (_, lent) => logIn(today, hub, store, 'stéve', {}, lent) }
-  await hub.players.restore('stéve', { to: kept[1]!.id, saves, ...PATIENT })
+  const request = { to: kept[1]!.id, saves, ...PATIENT }
+  await t.rejects(hub.players.restore('stéve', request), /all deals since have lines/)
+  await hub.players.restore('stéve', { ...request, acceptDoubling: true })
   const after: ItemCounts = {}
   await (await logIn(today, hub, store, 'stéve', after)).close()
   t.same(after, { [DIAMOND]: 54, [SWORD]: 1 })

@@ -41,17 +41,20 @@ export interface Build {
 const execute = promisify(execFile)
 
 /** Runs a program to its end. A failure carries its output, since the compiler prints its errors to stdout. */
-export async function run(
+export function runWithLog(
   file: string,
   words: readonly string[],
   cwd: string,
   variables = {},
-): Promise<string> {
+): Promise<{ stdout: string; stderr: string }> {
   const options = { cwd, env: { ...process.env, NO_COLOR: '1', ...variables }, timeout: 240_000 }
-  const { stdout } = await execute(file, words, options).catch((error: Error & { stdout?: string }) => {
+  return execute(file, words, options).catch((error: Error & { stdout?: string }) => {
     throw new Error(`${error.message}\n${error.stdout ?? ''}`)
   })
-  return stdout
+}
+
+export async function run(...call: Parameters<typeof runWithLog>): Promise<string> {
+  return (await runWithLog(...call)).stdout
 }
 
 /** Compiles the given folders with today's compiler and settings. */

@@ -6,7 +6,7 @@ import type { Test } from 'tap'
 import type { Given } from '../../src/admin/routes.js'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
 import type { GameServer, ServerOptions } from '../../src/server.js'
-import { type Build, importFrom, run } from './releases.js'
+import { type Build, importFrom, runWithLog } from './releases.js'
 
 /** The limit of every wait. It only keeps a failure from hanging. */
 export const PATIENT = { timeoutMs: 45_000 }
@@ -26,6 +26,8 @@ type Diagnosis = Pick<Health, 'findings' | 'verdict'> & { advice: NonNullable<He
 
 /** The servers of one test, of any build. A name keeps its data directory, so starting it again is an upgrade. */
 export class Servers {
+  /** Each command has a launcher of its own, since several may run at once. */
+  #commands = 0
   readonly #started: { stop(): Promise<unknown> }[] = []
 
   constructor(
@@ -69,12 +71,16 @@ export class Servers {
   }
 
   /** Runs the command line of a build in the servers' directory, and returns what it has printed. */
-  command({ folder }: Build, ...words: string[]): Promise<string> {
+  async command(build: Build, ...words: string[]): Promise<string> {
+    return (await this.commandWithLog(build, ...words)).stdout
+  }
+
+  commandWithLog({ folder }: Build, ...words: string[]): ReturnType<typeof runWithLog> {
     // The package's own launcher needs a bundle, which a release lacks here.
-    const launcher = join(this.directory, 'silo-mesh.mjs')
+    const launcher = join(this.directory, `silo-mesh-${this.#commands++}.mjs`)
     const program = JSON.stringify(pathToFileURL(join(folder, 'dist/src/cli/main.js')))
     writeFileSync(launcher, `(await import(${program})).main()`)
-    return run(process.execPath, [launcher, ...words], this.directory)
+    return runWithLog(process.execPath, [launcher, ...words], this.directory)
   }
 
   /** What `doctor` of a build finds on a served server. Its exit code is the verdict, so it is no failure here. */
