@@ -73,7 +73,7 @@ export interface OverdrawnEntry extends AuditEntry {
   readonly missing: bigint
   /**
    * Who withdrew it, at most 8. Two entries of one server are two processes that ran on copies of its data directory, and
-   * have spent the same rights. Empty when that server runs an earlier version.
+   * have spent the same rights.
    */
   readonly withdrawnBy: readonly OverdrawnBy[]
 }

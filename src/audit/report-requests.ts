@@ -44,7 +44,7 @@ export interface ReportRequestsOptions {
   /** Runs this server's health checks. */
   readonly findings: (isRoutine: boolean) => Promise<HealthAnswer>
   /** Resolves to undefined if that planner must not have this server's lines. */
-  readonly cutLedger: (filter: LedgerFilter, knowsScopes: boolean) => Promise<LedgerCut | undefined>
+  readonly cutLedger: (filter: LedgerFilter) => Promise<LedgerCut | undefined>
   /** See `Saves.isBusy`. */
   readonly isSaveBusy: (scope: string) => boolean
   /** See `DurableState.proveDisk`. */
@@ -73,7 +73,7 @@ export class ReportRequests {
     this.requests = new PeerRequests(options.environment.scheduler)
   }
 
-  /** Resolves to undefined if no answer arrives in time. Servers of earlier versions never answer. */
+  /** Resolves to undefined if no answer arrives in time. */
   async ask<Asked extends Inquiry>(
     server: string,
     inquiry: Asked,
@@ -269,7 +269,7 @@ export class ReportRequests {
   }
 
   private async cut(inquiry: Extract<Inquiry, { type: 'cut' }>): Promise<Reply | undefined> {
-    const cut = await this.options.cutLedger(inquiry, inquiry.knowsScopes)
+    const cut = await this.options.cutLedger(inquiry)
     return cut && { type: 'cut', ...cut }
   }
 }

@@ -1,10 +1,10 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import { type Origin, originIn, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
-import { type LedgerEntry, passes, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
+import { type LedgerEntry, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
-import { copyOfCursor, type PageCursor, UNPAGED, writeCursor } from './core/page-cursor.js'
+import { copyOfCursor, type PageCursor, writeCursor } from './core/page-cursor.js'
 import type { FailedReply, LedgerDetails, LedgerReply, LedgerSearch } from './core/search.js'
 import type { LedgerShortfall, LedgerSource } from './core/shortfalls.js'
 
@@ -55,15 +55,10 @@ export function readReply(
   if (reply?.type === 'failed') return { serverId, state: 'silent', error: reply.error, entries: [] }
   if (!reply?.lines) return { serverId, state: reply ? 'no-ledger' : 'silent', entries: [] }
   const { details } = reply
-  if ((search.scope ?? search.pattern) !== undefined && !details?.hasScopes)
-    return { serverId, state: 'silent', entries: [] }
+  if (!details) return { serverId, state: 'silent', entries: [] }
   const read = [...linesIn(reply.lines)].map(({ line }) => decodeLine(line))
   const isEntry = (line: (typeof read)[number] | undefined) => typeof line === 'object' && 'timeMs' in line
   const entries = read.filter(isEntry)
-  if (!details) {
-    const state = reply.isTruncated || read.length >= search.limit ? 'truncated' : 'answered'
-    return { serverId, state, entries: entries.filter((entry) => passes(entry, search)) }
-  }
   const { keptSinceMs = Number.NEGATIVE_INFINITY } = details
   return {
     serverId,
@@ -99,12 +94,10 @@ export function mergeLedgers(
   }
   const cursor = copyOfCursor(before)
   const servers = piles.map(({ details, left, ...pile }) => {
-    const state = !details && left > 0 ? 'truncated' : pile.state
     const positions = pile.isOfCopies ? cursor.inCopies : cursor.inLedger
     if (details) positions.set(pile.serverId, details.positions[left] ?? (details.positions.at(-1) ?? -1) + 1)
-    else if (state === 'truncated') positions.set(pile.serverId, UNPAGED)
-    else if (state === 'answered') positions.set(pile.serverId, 0)
-    return sourceOf({ ...pile, state })
+    else if (pile.state === 'answered') positions.set(pile.serverId, 0)
+    return sourceOf(pile)
   })
   const hasOlder = piles.some(({ details, left }) => details && (left > 0 || details.hasOlder))
   return {
@@ -116,7 +109,7 @@ export function mergeLedgers(
   }
 }
 
-/** Adds up the servers' sums, and the lines of those that cannot sum. An item counts under its present key. */
+/** Adds up the servers' sums. An item counts under its present key. */
 export async function mergeSums(
   pacing: Pacing,
   ledgers: readonly ServerLedger[],
@@ -131,8 +124,6 @@ export async function mergeSums(
     await inSlices(pacing, ledger.details?.sums ?? [], (sum) =>
       all.add({ ...sum, item: presentKey(sum.item) }),
     )
-    for (const entry of ledger.entries)
-      all.addEntry(entry.type === 'gap' ? entry : { ...entry, item: presentKey(entry.item) })
     servers.push(sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger))
   }
   const sums = await all.list(pacing)

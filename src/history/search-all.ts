@@ -3,7 +3,7 @@ import type { Limit } from '../base/util/deadline.js'
 import { LINE_LAG_MS } from '../durable/ledger/core/reversals.js'
 import { originIn, type Positions, type RunRanges } from '../durable/ledger/core/spans.js'
 import { askLedger } from './ask-ledger.js'
-import { AWAY, copyOfCursor, isFirstPage, type PageCursor, UNPAGED } from './core/page-cursor.js'
+import { AWAY, copyOfCursor, isFirstPage, type PageCursor } from './core/page-cursor.js'
 import type { LedgerSearch } from './core/search.js'
 import { type CopyPart, overlaps, type ServerHistory } from './core/server-history.js'
 import { isAway, type LedgerShortfall, type LedgerSource, shortfallsOf } from './core/shortfalls.js'
@@ -131,7 +131,6 @@ async function askMember(
   before: number | undefined,
   limit: Limit,
 ): Promise<ServerLedger> {
-  if (before === UNPAGED) return { serverId, state: 'truncated', entries: [] }
   if (before === AWAY) return { serverId, state: 'unreachable', entries: [] }
   const answer = await askLedger(core, serverId, { ...search, before, withSpans: 'all' }, limit)
   // Its lines are exhausted, and only its spans were of interest.

@@ -28,7 +28,7 @@ import {
 import { MAX_KEY_LENGTH } from '../../state/model/limits.js'
 import { LEDGER_CUT, type LedgerCut } from './unsettled.js'
 
-/** Inquiries travel as audit messages, under question numbers that servers of earlier versions ignore. */
+/** Inquiries travel as audit messages, under question numbers of their own. */
 const CLOCK = 16
 const LEDGER = 17
 const HEALTH = 18
@@ -51,17 +51,17 @@ export type Inquiry =
   /** A routine question is repeated every few seconds, and content with the latest measurements. */
   | { readonly type: 'health'; readonly isRoutine?: boolean }
   | ({ readonly type: 'ledger' } & LedgerSearch)
-  /** The planners of version 0.5 and earlier know no scopes. */
+  /** `knowsScopes` is always true. A server of 0.10.0 may not answer without it. */
   | ({ readonly type: 'cut'; readonly knowsScopes: boolean } & LedgerFilter)
   /** Without a batch, it only asks what the keeper holds. */
   | { readonly type: 'pass'; readonly batch: LineBatch | undefined }
-  /** It is answered as `pass` is. A flag would not do, because an earlier version would take the bytes for damaged lines, and confirm them. */
+  /** It is answered as `pass` is. */
   | { readonly type: 'pass-compressed'; readonly batch: LineBatch }
 
 export interface HealthAnswer {
   /** What the server's own health checks have found, as JSON. */
   readonly findings: string
-  /** Its save sessions, as JSON. Earlier versions omit and ignore it. */
+  /** Its save sessions, as JSON. */
   readonly sessions?: string
 }
 

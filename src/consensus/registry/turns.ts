@@ -18,7 +18,7 @@ export interface TurnParts {
 /**
  * Lets a slow server change a key that a faster one keeps changing. Its reading is always outdated when its write arrives, so
  * a write that fails leaves a claim, for which other writers pause. A claim only affects who goes first. Each write still checks its
- * own conditions, so servers before 0.10.0 may ignore it.
+ * own conditions.
  */
 export class Turn {
   /** Keys share 4,096 claims, which bounds those that are left behind. */
@@ -45,8 +45,8 @@ export class Turn {
   }
 
   /**
-   * Waits until the claim has gone, but leaves the caller half of its time. A change of the key also ends the wait: either the
-   * claimant has had its turn, or a server before 0.10.0 has taken it.
+   * Waits until the claim has gone, but leaves the caller half of its time. A change of the key also ends the wait, because the
+   * claimant has then had its turn, or has lost it to a write that was under way.
    */
   async wait(key: string, { signal, timeoutMs = TURN_MS }: StrongOptions): Promise<void> {
     const revisionOf = () => this.parts.store.get(key)?.modRevision

@@ -1,7 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 
-/** In place of a position, marks a server of version 0.2 that has older lines but cannot page. */
-export const UNPAGED = -1
 /** In place of a position, marks a server whose lines come from copies, and must go on doing so although it may have returned. */
 export const AWAY = -2
 

@@ -33,7 +33,7 @@ export interface LedgerDetails {
   readonly sums: readonly Omit<LedgerSum, 'net'>[]
   /** The number of gaps among the summed entries. */
   readonly gaps: number
-  /** Whether the server knows scopes and item patterns. One of version 0.5 or earlier ignores both in a search. */
+  /** Always true. Without it, a server of 0.10.0 discards the answer to a search by scope or pattern. */
   readonly hasScopes: boolean
   /** See `LedgerSearch.withSpans`. */
   readonly runs?: readonly OwnRun[] | undefined

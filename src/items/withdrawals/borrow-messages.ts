@@ -57,7 +57,7 @@ export function asksFromTuple(tuple: WireTuple): BorrowAsk[] {
 
 /**
  * [type, partition, donor, [[storage, item, total granted, is urgent, target, is claim, unsaved, failing], …]]. Only a claim that unsaved
- * insertions have cut short gets the last two fields. Versions before 0.9.0 skip them, and so wait for a failing save.
+ * insertions have cut short gets the last two fields.
  */
 export function answersToTuple(
   partition: string,
@@ -76,8 +76,7 @@ export function answersToTuple(
 }
 
 /**
- * The answer of a donor that cannot write: it grants nothing, and a further field says why. Versions before 0.10.0 skip that field,
- * and ask again after a pause.
+ * The answer of a donor that cannot write: it grants nothing, and a further field says why.
  */
 export function refusalToTuple(partition: string, from: ReplicaId, asks: readonly BorrowAsk[]): WireTuple {
   const answers = asks.map(({ item, purpose, storage, target }) => ({

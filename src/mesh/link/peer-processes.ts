@@ -180,7 +180,6 @@ export class PeerProcesses {
   }
 }
 
-/** Earlier releases ignore the message. */
 function askToWatch(link: Link): void {
   link.sendControl(encodeMessage([MessageType.watchProcess]))
 }

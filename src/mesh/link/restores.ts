@@ -45,7 +45,7 @@ export function groupFeature(groupId: string, isFormer: boolean): string {
   return (isFormer ? FORMER_GROUP : GROUP) + digestOf(groupId)
 }
 
-/** Returns undefined for a version before 0.7.0, and for a server that has data and knows no group. */
+/** Returns undefined for a server that has data and knows no group. */
 export function originIn(features: Iterable<string>): string | undefined {
   return [...features].find(
     (each) => each === BLANK || each.startsWith(GROUP) || each.startsWith(FORMER_GROUP),

@@ -108,7 +108,6 @@ export class LedgerView {
     if (!(Number.isSafeInteger(offset) && offset >= 0))
       throw new InvalidArgumentError('ledger: offset is a whole number')
     const groupBy = [...new Set(asked)]
-    // A server of version 0.2 answers with its newest lines, up to this limit.
     const search = {
       ...checkQuery(options, this.#core.vocabulary),
       limit: MAX_LINES_ASKED,

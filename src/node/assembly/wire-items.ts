@@ -6,7 +6,6 @@ import type { Partition } from '../../state/partition/partition.js'
 import { answerDoctor } from '../health/mesh-health.js'
 import type { NodeCore } from '../node-core.js'
 import { cutLedger } from '../rollback/cut-ledger.js'
-import { hasPlanByScope } from '../rollback/plan-index.js'
 import { createStructure, type Structure } from './create-structure.js'
 import type { NodeParts } from './node-parts.js'
 
@@ -78,8 +77,7 @@ export function buildAuditor(core: NodeCore): MeshAuditor {
     writeSums: () => core.recorder?.writeSums(),
     isSaveBusy: (scope) => core.saves.isBusy(scope),
     findings: (isRoutine) => answerDoctor(core, isRoutine),
-    cutLedger: async (filter, knowsScopes) =>
-      knowsScopes || !hasPlanByScope(core.registry.parts.store) ? cutLedger(core, filter) : undefined,
+    cutLedger: (filter) => cutLedger(core, filter),
   })
 }
 

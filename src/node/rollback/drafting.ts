@@ -139,7 +139,6 @@ export class Drafting {
       // The plan that is being supplemented stays unfinished instead.
       isPartial: !isWhole && !isSupplement,
       ...(into !== undefined && { into }),
-      ...(planner.hasMatchedByScope && { isByScope: true }),
       ...planner.bounds(),
     }
     this.plans.push({ ...plan, effect: 'standing' })

@@ -64,13 +64,6 @@ export class PlanIndex {
   }
 }
 
-/** Whether a rollback is recorded that a planner of an earlier version would misread. */
-export function hasPlanByScope(store: Pick<StrongStore, 'list'>): boolean {
-  return store
-    .list(PREFIX)
-    .some(({ value }) => (JSON.parse(Buffer.from(value).toString()) as PlanState).isByScope)
-}
-
 export function changedMeanwhile(): ConflictError {
   return new ConflictError('another rollback was recorded meanwhile: repeat the command to see what remains')
 }

@@ -179,7 +179,6 @@ export class Rollbacks {
     const state = {
       ...before,
       madeAtMs: plan.madeAtMs,
-      ...(plan.isByScope && { isByScope: true }),
       isUndone,
       ended: wasUndone === isUndone ? ended.filter(([world]) => !worlds.includes(world)) : [],
       actors: [...actors.filter((actor) => actor !== own), { replica, worlds }],

@@ -1,5 +1,4 @@
 import t, { type Test } from 'tap'
-import { readReply } from '../../../src/history/mesh-ledger.js'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { linesAfterMark } from '../../../src/node/players/lines-after-mark.js'
@@ -102,18 +101,4 @@ t.test('an undo that a clock step has dated before its original is paired with i
     lines.map(({ amount, type }) => `${type} ${amount}`),
     ['withdraw 2', 'deposit 2'],
   )
-})
-
-t.test('a server that knows no scopes does not pass for one without such lines', async (t) => {
-  const details = {
-    positions: [],
-    hasOlder: false,
-    keptSinceMs: undefined,
-    sums: [],
-    gaps: 0,
-    hasScopes: false,
-  }
-  const reply = { type: 'ledger', lines: new Uint8Array(), isTruncated: false, details } as const
-  t.equal(readReply('old', { scope: 'player:steve', limit: 1 }, reply).state, 'silent')
-  t.equal(readReply('old', { by: 'player:steve', limit: 1 }, reply).state, 'answered')
 })

@@ -1,9 +1,6 @@
 import t from 'tap'
 import type { Pacing } from '../../../src/base/util/slices.js'
-import { encodeLines } from '../../../src/durable/ledger/lines.js'
 import { LedgerSums, MAX_SUMS } from '../../../src/durable/ledger/sums.js'
-import { readCursor } from '../../../src/history/core/page-cursor.js'
-import { mergeLedgers, mergeSums, readReply } from '../../../src/history/mesh-ledger.js'
 import { InvalidArgumentError, type LedgerLine, type MeshLedgerEntry } from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
 
@@ -103,22 +100,6 @@ t.test('a search that reaches back beyond a ledger says so', async (t) => {
 
 /** Its clock stands still, so that no slice ever ends. */
 const UNHURRIED = { clock: { monotonicMs: () => 0 } } as Pacing
-
-t.test('the lines of a server of version 0.2 are filtered and summed here, and marked if cut', async (t) => {
-  const line = { type: 'deposit', storage: 'vault', item: DIAMOND, amount: 2n, group: 0, outcome: 'durable' }
-  const lines = encodeLines([1, 2, 3].map((timeMs) => ({ ...line, timeMs }) as LedgerLine))
-  const read = (limit: number) =>
-    readReply('old', { limit, untilMs: 3 }, { type: 'ledger', lines, isTruncated: false })
-  t.match(await mergeSums(UNHURRIED, [read(10)], [], String), {
-    sums: [{ net: 4n }],
-    servers: [{ state: 'answered' }],
-  })
-  t.match((await mergeSums(UNHURRIED, [read(3)], [], String)).servers, [{ state: 'truncated' }])
-  t.match(mergeLedgers([read(10)], 1, readCursor(undefined)), {
-    entries: [{ timeMs: 2 }],
-    servers: [{ state: 'truncated' }],
-  })
-})
 
 t.test('sums are bounded', async (t) => {
   const sums = new LedgerSums([])

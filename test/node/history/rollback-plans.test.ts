@@ -1,5 +1,5 @@
 import t from 'tap'
-import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
+import type { MeshNode } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { type Draft, Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { DIAMOND, historyMesh, LIMIT, MEMORY_ONLY, STEVE } from '../history-mesh.js'
@@ -123,20 +123,6 @@ t.test('a plan says what it destroys, and can put just that into a storage', asy
   await rollBack({ undo: report!.id })
   t.same(diamonds(c, ...places), [10, 0, 0])
   await t.rejects(draft({ ...STEVE, into: '' }), { code: 'INVALID_ARGUMENT' })
-})
-
-t.test('a planner that knows no scopes gets no cut once a plan has relied on them', async (t) => {
-  const { mesh, a, rollBack } = await historyMesh(t)
-  const { reportRequests } = coreOf(a).auditor
-  const isCut = async (knowsScopes: boolean) =>
-    (await mesh.passUntil(reportRequests.ask('b', { type: 'cut', knowsScopes }, LIMIT))) !== undefined
-  const options = { ...memorySaves().of('steve'), ...PLAYER_OPTIONS, ...plainInventory({ [DIAMOND]: 5 }) }
-  const session = await mesh.passUntil(a.saves.open({ player: 'steve' }, options))
-  a.storage('guild').deposit(DIAMOND, 5, { scope: session.scope, by: 'backpack' })
-  await mesh.passUntil(session.close())
-  t.ok(await isCut(false))
-  await rollBack({ by: 'steve', loose: true })
-  t.same([await isCut(false), await isCut(true)], [false, true])
 })
 
 t.test(

@@ -40,7 +40,7 @@ export interface CommandQueuePorts {
  * An append succeeds only if nobody else has appended since the last read, so a distant server loses every race against a near
  * one that is busy. It then also passes a command to all servers that have written lately. The first that confirms this with a
  * receipt becomes its helper, and gets further commands at once. The log shows authors, and not who has appended for them, so one
- * that has a helper itself names that. Servers before 0.10.0 send no receipt, so nobody relies on them.
+ * that has a helper itself names that.
  * The state machine applies a command once, however many servers append it. Pure.
  */
 export class CommandQueue {

@@ -23,7 +23,7 @@ export type Forwarding =
 
 /** The rest of a message needs less than the difference. */
 export const MAX_FORWARDED_BYTES = MAX_SERVER_MESSAGE_BYTES - 1_024
-/** The first byte of such a message. No envelope of a link begins with it, so earlier versions drop the message. */
+/** The first byte of such a message. No envelope of a link begins with it. */
 const MARK = 0xff
 
 const from = string('forwarding.from', MAX_SERVER_ID_LENGTH)

@@ -66,8 +66,7 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
 
 /**
  * A server that has really left falls silent within this time. If its link or the feeder still says that it is alive, the
- * report of its departure was about an earlier run. Two runs look alike when a full disk could not count the start, and
- * servers without the feature `buckets` attribute a late `leave` to the newest run.
+ * report of its departure was about an earlier run. Two runs look alike when a full disk could not count the start.
  */
 const DISPUTED_DEPARTURE_MS = 10_000
 /** A tick that is later than planned by more than this counts as a local stall. */

@@ -13,7 +13,7 @@ import type { ReplicatorPorts } from './ports.js'
  * Agrees with each peer whether deltas may wait for the receiver's beat before they are journalled and acknowledged.
  *
  * Only the writer knows whether anybody awaits an acknowledgement, so a delta waits only after its writer has said that it
- * is patient. Quiet servers, disposable ones and earlier versions never say so. A busy server says it to all peers but one,
+ * is patient. Quiet servers and disposable ones never say so. A busy server says it to all peers but one,
  * the *confirmer*, because each save waits for one acknowledgement. This concerns only the shared partition, since the
  * confirmer may not host a world.
  */

@@ -2,7 +2,7 @@ import { incarnationOfReplica, type ReplicaId } from '../../../base/model/identi
 
 /** A mesh with more members than this forms tiers, unless the option `tiersAbove` says otherwise. */
 export const DEFAULT_TIERS_ABOVE = 16
-/** The largest flat mesh of version 0.1.0. Beyond it, a member that cannot take part in tiers no longer prevents them. */
+/** Beyond this size, a member that cannot take part in tiers no longer prevents them. Every server must use the same value. */
 const LARGEST_FORMER_MESH = 65
 /** With this many hubs, each has about 94 links in a mesh of a thousand. */
 export const MAX_HUBS = 32

@@ -16,7 +16,7 @@ export interface JoinRequest {
 export interface Welcome {
   readonly role: ServerRole
   readonly secrets: MeshSecrets
-  /** The options that the new server inherits, as JSON. Servers before 0.3 neither send nor read them. */
+  /** The options that the new server inherits, as JSON. */
   readonly settings?: string | undefined
 }
 

@@ -19,8 +19,6 @@ export interface Plan extends Reach {
   readonly isPartial?: boolean
   /** The storage that gets the items which it would otherwise destroy. */
   readonly into?: string
-  /** See `PlanState.isByScope`. */
-  readonly isByScope?: boolean
 }
 
 /** The part of a rollback that changes. */
@@ -36,8 +34,6 @@ export interface PlanState {
   readonly wasLost?: boolean
   /** Set once later plans have covered all that a partial one left out. */
   readonly isSupplemented?: boolean
-  /** Set if only their scopes have selected some of its lines. An earlier version would reverse those again. */
-  readonly isByScope?: boolean
 }
 
 /**

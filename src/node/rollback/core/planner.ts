@@ -95,8 +95,6 @@ export class Planner {
   readonly actors = new Set<string>()
   /** Whether the selection has matched any operation. */
   hasMatched = false
-  /** Whether the plan has a line that only its scope has selected, which an earlier version would not know to be taken. */
-  hasMatchedByScope = false
   /** The sides of trades that stay although the plan reverses the other side. A piece's worth of them is listed. */
   readonly halves = new Piece()
   /** The changes that it does not make, since a save may have made them. See `UnsureMoves`. A piece's worth is listed. */
@@ -244,7 +242,6 @@ export class Planner {
     const { by, loose } = this.selection
     if (by === undefined) return
     const isNamed = passes(withoutScopes(line), { by, loose })
-    this.hasMatchedByScope ||= !isNamed
     const actor = isNamed ? line.by : playerOf(line)
     if (actor !== undefined) this.actors.add(actor)
   }
