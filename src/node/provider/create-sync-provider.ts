@@ -59,7 +59,7 @@ const BACKENDS = {
     for (const name of ['listen', 'advertise', 'peers', 'dataDir'] as const)
       if (node[name] !== undefined)
         throw new ConfigError(`node.${name}: the MEMORY backend has neither network nor disk`)
-    return { secret: NO_SECRET, backend: THIS_PROCESS, ...node }
+    return { secret: NO_SECRET, ...node, backend: node.backend ?? THIS_PROCESS }
   },
   MESH: (node, { hostname, port }) => {
     if (hostname === '') {
@@ -70,7 +70,7 @@ const BACKENDS = {
     // The node listens on one address, and others reach it at the identity's address.
     return port === 0 ? node : { advertise: addressOf(hostname, port), ...node }
   },
-  REDIS: (node) => ({ backend: { type: 'redis' }, ...node }),
+  REDIS: (node) => ({ ...node, backend: node.backend ?? { type: 'redis' } }),
   DATABASE: (node) => {
     if (node.backend) return node
     throw new ConfigError("node.backend: say which database, such as { type: 'postgres', url: … }")

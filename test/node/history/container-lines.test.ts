@@ -337,7 +337,9 @@ t.test('unsaved moves that cannot be undone have their lines after a crash', asy
   const chunk = await load()
   await mesh.pass(12_000)
   chunk.attached.detach()
-  t.ok(node().storage('vault').tryWithdraw(ORE, 30, { by: 'player:steve' }))
+  // Only a provisional withdrawal can take an insertion that is unsaved.
+  const provisional = { by: 'player:steve', mode: 'optimistic' } as const
+  t.equal((await mesh.passUntil(node().storage('vault').withdraw(ORE, 30, provisional))).kind, 'provisional')
   await mesh.pass(2_000)
   mesh.crash('a')
   await restart()

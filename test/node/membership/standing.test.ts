@@ -143,10 +143,13 @@ t.test('a second process of its name does not stop a server that has no peers', 
   }
   const warnings: string[] = []
   const environment = { ...createRealEnvironment(), warn: (text: string) => void warnings.push(text) }
+  // A new directory would give way to the running process, and stay out.
+  const dataDir = t.testdir()
+  await (await MeshNode.start({ ...common, dataDir })).stop()
   await using copy = await MeshNode.start({ ...common, durability: 'memory' })
   await using node = await MeshNode.start({
     ...common,
-    dataDir: t.testdir(),
+    dataDir,
     peers: [copy.address],
     environment,
   })

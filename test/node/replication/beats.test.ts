@@ -13,7 +13,7 @@ const PROMPT_MS = 25
 const nowMs = (node: MeshNode) => coreOf(node).environment.clock.monotonicMs()
 
 /** Three servers with beats, a fourth with the given options, and a player on each. */
-async function network(t: Test, fourth: TestNodeOptions = { beats: true }) {
+async function network(t: Test, fourth: TestNodeOptions = {}) {
   const mesh = new TestMesh()
   // By default, one sync in a few hundred takes as long as a beat.
   mesh.diskProfile = { ...mesh.diskProfile, maxSyncUs: 3_000 }
@@ -140,9 +140,9 @@ t.test('an awaited save waits for no beat of the other peers when the confirmer 
 })
 
 for (const [kind, options] of Object.entries<TestNodeOptions>({
-  'without the option': {},
-  'that is disposable': { beats: true, disposable: true, role: 'member' },
-  'without a disk': { beats: true, dataDir: undefined as never, durability: 'memory' },
+  'with beats: false': { beats: false },
+  'that is disposable': { disposable: true, role: 'member' },
+  'without a disk': { dataDir: undefined as never, durability: 'memory' },
 }))
   t.test(`a busy server ${kind} waits for no beat of its peers`, async (t) => {
     const { d, msOf, play } = await network(t, options)
