@@ -178,6 +178,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'shared-state.ts': [/^second hears STORAGE_SYNC_FULL vault$/m, /^motd: welcome$/m],
   // test/save-stores/sql/save-store.test.ts runs it on the databases.
   'sql-store.ts': [],
+  'own-store.ts': [],
   'storage-mod.ts': [],
   'storage-network.ts': [
     /^found: minecraft:iron_sword\{damage:5\} 2n$/m,

@@ -24,3 +24,8 @@ export function withoutSparingKeepers(node: MeshNode): void {
     new Map([...directory.members()].map(([server, record]) => [server, { ...record, keeper: undefined }]))
   overlay.options = { ...overlay.options, directory: Object.assign(Object.create(directory), { members }) }
 }
+
+/** Anybody can take the unsaved insertions of its sessions, so that an undo may have to become a correction. */
+export function withoutWithholding(node: MeshNode): void {
+  Object.assign(coreOf(node).durableState.checkpoints, { unsavedFrom: () => Number.POSITIVE_INFINITY })
+}

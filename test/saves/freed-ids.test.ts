@@ -1,13 +1,14 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { DIAMOND, Login, SaveFile } from './player.js'
 
 const HOST = { worlds: ['nether'] }
 const chestOf = (node: MeshNode) => node.storage('chest', { world: 'nether' })
 
 /** Steve has paid 10 diamonds under an operation id on server a, which every host knows. No save contains that. */
-async function paidOnA(t: Test) {
+async function paidOnA(t: Test, prepare?: (a: MeshNode) => void) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const a = await mesh.start('a', HOST)
@@ -15,6 +16,7 @@ async function paidOnA(t: Test) {
   const c = await mesh.start('c', HOST)
   const lobby = await mesh.start('lobby')
   await mesh.pass(5_000)
+  prepare?.(a)
   const file = new SaveFile()
   const logIn = (node: MeshNode) => mesh.passUntil(new Login(node, file).open())
   const pay = (login: Login) => {
@@ -77,7 +79,7 @@ for (const stop of ['a', 'b', 'lobby'] as const) {
 }
 
 t.test('an operation that is settled by a correction frees its id too', async (t) => {
-  const { mesh, b, payOnceMore, restartA } = await paidOnA(t)
+  const { mesh, b, payOnceMore, restartA } = await paidOnA(t, withoutWithholding)
   await mesh.passUntil(chestOf(b).withdraw(DIAMOND, 6, { mode: 'backed' }))
   await restartA()
   t.same(await payOnceMore(b), [64 - 6 - 10, 10n])

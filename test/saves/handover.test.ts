@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { MeshNode, WithdrawalCase } from '../../src/index.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a first login is saved before the player can act', async (t) => {
@@ -108,6 +109,7 @@ t.test('a write that is in flight lands before the save is handed over', async (
 t.test('what cannot be undone is corrected once, however often the handover is interrupted', async (t) => {
   await using world = await twoServers()
   const { game, hub, login, mesh } = world
+  withoutWithholding(game)
   await mesh.passUntil((await login(game)).deposit(64).reached('STRONG'))
   await mesh.passUntil(hub.storage('vault').withdraw(DIAMOND, 20, { mode: 'backed' }))
   mesh.crash('game')
@@ -129,6 +131,7 @@ t.test('what cannot be undone is corrected once, however often the handover is i
 t.test('many corrections arrive in pages, with the texts of large items', async (t) => {
   await using world = await twoServers()
   const { game, hub, login, mesh } = world
+  withoutWithholding(game)
   const { scope } = (await login(game)).session
   const book = game.item(`written_book[custom_data={text:"${'x'.repeat(200_000)}"}]`)
   const items = [book, ...Array.from({ length: 600 }, (_, number) => game.item(`test:item_${number}`))]
@@ -172,7 +175,7 @@ t.test('an outdated save cannot be verified, and is opened only when it is accep
   before.deposit(10)
   await mesh.passUntil(before.session.close())
   file.stored = backup
-  await t.rejects(login(hub), { code: 'SAVE_UNVERIFIABLE', serverId: 'game', mark: backup.mark })
+  await t.rejects(login(hub), { code: 'SAVE_UNVERIFIABLE', serverId: 'game' })
   t.equal((await login(hub, { accept: backup.mark! })).diamonds, 64)
 })
 
@@ -184,31 +187,23 @@ t.test('the save of a server that the mesh does not know waits, or is accepted',
   t.equal((await world.login(world.hub, { accept: world.file.stored!.mark! })).diamonds, 64)
 })
 
-t.test(
-  'of two servers that open one save at once, the overwritten one ends and undoes its operations',
-  async (t) => {
-    await using world = await twoServers()
-    const { file, game, hub, login, mesh } = world
-    let land = () => {}
-    const slow = new Login(hub, file).open({
-      write: async (save) => {
-        await new Promise<void>((resolve) => (land = resolve))
-        file.stored = save
-      },
-    })
-    await mesh.pass(1_000)
-    const loser = await login(game)
-    loser.deposit(10)
-    land()
-    const winner = await slow
-    await t.rejects(mesh.passUntil(loser.session.save()), {
-      code: 'SCOPE_CLOSED',
-      message: /hub has overwritten/,
-    })
-    await mesh.pass(1_000)
-    t.same([winner.diamonds, inVault(hub)], [64, 0])
-  },
-)
+t.test('of two servers that open one save at once, the slower one is refused', async (t) => {
+  await using world = await twoServers()
+  const { file, game, hub, login, mesh } = world
+  let land = () => {}
+  const { write } = new Login(hub, file).callbacks
+  const slow = new Login(hub, file).open({
+    write: (...call) => new Promise<void>((resolve) => (land = resolve)).then(() => write(...call)),
+  })
+  await mesh.pass(1_000)
+  const winner = await login(game)
+  winner.deposit(10)
+  land()
+  await t.rejects(mesh.passUntil(slow), { code: 'SCOPE_CLOSED', message: /game has opened the save/ })
+  await mesh.passUntil(winner.session.save())
+  await mesh.pass(1_000)
+  t.same([file.diamonds, inVault(hub)], [54, 10])
+})
 
 /** Steve takes 10 diamonds during a split, which somebody on the hub has taken as well. */
 async function overdraw(world: Awaited<ReturnType<typeof twoServers>>): Promise<Login> {

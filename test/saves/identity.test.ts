@@ -1,4 +1,5 @@
 import t from 'tap'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { Bag, carrierOnTwoServers, type Items } from './carrier.js'
 import { recommendedNetwork } from './database.js'
 
@@ -74,6 +75,7 @@ t.test('what a debt takes', async (t) => {
 t.test('a sword that was sold before a crash is taken back although it has worn since', async (t) => {
   await using world = await recommendedNetwork()
   const { database, hub, lobby, login, mesh, mine, start } = world
+  withoutWithholding(mine)
   const seller = await login(mine, 'ann', IDENTITY)
   const buyer = await login(hub, 'bob')
   seller.bag.items = { [sword(0)]: 1 }

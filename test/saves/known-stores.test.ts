@@ -47,7 +47,13 @@ async function threeServers() {
     store: Pick<ReturnType<typeof storeAt>, 'of'>,
     scope: CheckpointScope = STEVE,
   ) =>
-    mesh.passUntil(node.saves.open(scope, { ...store.of(Object.values(scope)[0]!), ...plainInventory({}) }))
+    mesh.passUntil(
+      node.saves.open(scope, {
+        ...store.of(Object.values(scope)[0]!),
+        ...plainInventory({}),
+        onlyMeshStore: false,
+      }),
+    )
   const visit = async (...words: Parameters<typeof open>) => {
     await mesh.passUntil((await open(...words)).close())
     await mesh.pass(1_500)
@@ -216,10 +222,10 @@ t.test("a new server cannot bring a rehearsal's store into the live mesh", async
 
   const early = await mesh.start('early')
   for (const server of ['hub', 'east', 'west', 'ready']) mesh.cut('early', server)
-  const session = await open(early, rehearsed, { player: 'bob' })
+  await t.rejects(open(early, rehearsed, { player: 'bob' }), { code: 'NOT_RUNNING' })
   mesh.heal()
   await mesh.pass(30_000)
-  t.match(session.signal.reason, { code: 'SAVE_STORE_REPLACED' })
+  await t.rejects(open(early, rehearsed, { player: 'bob' }), { code: 'SAVE_STORE_REPLACED' })
   await t.rejects(open(west, rehearsed, { player: 'zuri' }), { code: 'SAVE_STORE_REPLACED' })
 })
 

@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { MeshNode } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { DIAMOND, Login, SaveFile, STEVE, twoServers } from './player.js'
 
 async function checkpoint(mesh: TestMesh, node: MeshNode): Promise<string> {
@@ -109,6 +110,7 @@ t.test('an item that was renamed just before the crash is still undone', async (
 t.test('a correction names the item as it is called now', async (t) => {
   await using world = await twoServers()
   const { game, hub, login, mesh } = world
+  withoutWithholding(game)
   const { scope } = (await login(game)).session
   game.storage('vault').deposit('old:gem', 3, { scope })
   game.storage('vault').tryWithdraw('old:gem', 3)

@@ -34,10 +34,10 @@ t.test('a record or a map is changed in place, and its first content is given on
     const first = make({ 'minecraft:diamond': 64, 'minecraft:bread': 1 })
     const vault = (await world.logIn(first)).storage('vault')
     t.strictSame([vault.insert('diamond', 24).amount, vault.insert('bread', 5).amount], [24n, 1n])
-    t.strictSame(shown(first), { 'minecraft:diamond': 40 })
+    t.strictSame(shown(first), { 'minecraft:diamond': 40, 'minecraft:bread': 0 })
     const second = make({ 'minecraft:diamond': 64, 'minecraft:bread': 1 })
     await world.mesh.passUntil((await world.logIn(second)).storage('vault').take('diamond', 4))
-    t.strictSame(shown(second), { 'minecraft:diamond': 44 })
+    t.strictSame(shown(second), { 'minecraft:diamond': 44, 'minecraft:bread': 0 })
   }
 })
 
@@ -48,7 +48,7 @@ t.test("the game's own spellings work, in the node's namespace", async (t) => {
   t.equal(vault.insert('sword', 9).amount, 3n)
   world.node.storage('vault').deposit('gem', 2)
   for (const item of ['gem', 'sword']) await world.mesh.passUntil(vault.take(item, 2))
-  t.strictSame(items, { 'minecraft:sword': 7, gem: 3, 'no item!{': 3, 'rpg:sword': 2 })
+  t.strictSame(items, { 'minecraft:sword': 7, gem: 3, 'no item!{': 3, sword: 2, 'rpg:sword': 0 })
 })
 
 t.test(
@@ -61,7 +61,7 @@ t.test(
     const options = { ...memorySaves().of('ann'), ...plain, inventory: { ...plain.inventory } }
     const session = await world.mesh.passUntil(world.node.saves.open({ player: 'ann' }, options))
     t.equal(session.storage('vault').insert('sword', 2).amount, 2n)
-    t.strictSame(items, { 'rpg:bread': 1 })
+    t.strictSame(items, { sword: 0, 'rpg:bread': 1 })
   },
 )
 
@@ -89,12 +89,15 @@ t.test('a renamed item leaves the inventory under any of its ids', async (t) => 
   const items = { 'minecraft:chain': 20, 'minecraft:iron_chain': 3 }
   const vault = (await world.logIn(items)).storage('vault')
   t.equal(vault.insert('iron_chain', 5).amount, 5n)
-  t.strictSame(items, { 'minecraft:chain': 18 })
+  t.strictSame(items, { 'minecraft:chain': 18, 'minecraft:iron_chain': 0 })
   const pay = (...amounts: number[]) =>
     mesh.passUntil(vault.trade(amounts.map((insert, at) => ({ item: at ? 'chain' : 'iron_chain', insert }))))
   await t.rejects(pay(10, 9), { code: 'TRADE_REFUSED', message: /has 18 of 19 / })
   await pay(10, 7)
-  t.strictSame([items, vault.quantity('iron_chain')], [{ 'minecraft:chain': 1 }, 22n])
+  t.strictSame(
+    [items, vault.quantity('iron_chain')],
+    [{ 'minecraft:chain': 1, 'minecraft:iron_chain': 0 }, 22n],
+  )
 })
 
 t.test('a count that is no number is never saved, so the player can log in again', async (t) => {
@@ -176,5 +179,5 @@ t.test('a result of spaceFor that is no number is blamed on spaceFor, and nothin
 
   space = Number.POSITIVE_INFINITY
   await mesh.passUntil(stash.take('coin', 100))
-  t.strictSame(items, { 'minecraft:coin': 100 })
+  t.strictSame(items, { coin: 100 })
 })

@@ -6,6 +6,7 @@ import type {
   SessionOptions,
   StoredSave,
 } from '../../src/index.js'
+import { ConflictError } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
 
 export const DIAMOND = 'minecraft:diamond'
@@ -50,8 +51,10 @@ export class Login {
       },
       onReconciled: ({ corrections }) => this.corrections.push(...corrections),
       snapshot: () => this.diamonds,
-      write: (save) => {
+      write: (save, { replaces }) => {
         if (this.isFailing) throw new Error('the store is down')
+        if ((this.file.stored?.mark ?? null) !== replaces)
+          throw new ConflictError('the save has been replaced')
         this.file.stored = save
         this.file.writes += 1
       },

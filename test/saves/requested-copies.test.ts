@@ -88,7 +88,7 @@ t.test('changes of server push out neither the copy nor the oldest logout', asyn
   }
   const kept = await store.earlier('ann')
   t.strictSame([kept.length, kept.slice(-2)], [6, oldest])
-  t.strictSame(await restore(), [KIT, 0])
+  t.strictSame(await restore(), [{ ...KIT, 'a:ore': 0 }, 0])
 })
 
 for (const losePower of [false, true])

@@ -29,6 +29,6 @@ t.test(
     game = await mesh.start('game', options)
     const patient = { timeoutMs: 120_000 }
     await t.rejects(new Login(hub, file).open(patient), { code: 'SAVE_UNVERIFIABLE', serverId: 'game' })
-    t.equal(file.writes, 1)
+    t.equal(file.diamonds, 64)
   },
 )

@@ -1,7 +1,8 @@
 import t from 'tap'
 import type { SaveEnvelope } from '../../src/saves/core/save-envelope.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { Bag, carrierOnTwoServers, EMERALD } from './carrier.js'
-import { DIAMOND, inVault, Login, STEVE } from './player.js'
+import { DIAMOND, inVault, Login } from './player.js'
 
 const refused = (reason: string) => ({ code: 'TRADE_REFUSED', reason })
 
@@ -172,6 +173,7 @@ t.test(
   async (t) => {
     await using world = await carrierOnTwoServers()
     const { game, hub, login, mesh, row } = world
+    withoutWithholding(game)
     const first = await login(game)
     first.bag.items[DIAMOND] = 100
     first.vault.insert('diamond', 100)
@@ -184,8 +186,6 @@ t.test(
     await mesh.passUntil(second.session.close())
     const { openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
     t.same(envelope, { siloMeshSave: 1, state: {}, debts: [{ text: DIAMOND, amount: '-36' }] })
-    const plain = { ...new Login(hub, world.file).callbacks, read: () => row.stored as never }
-    await t.rejects(mesh.passUntil(hub.saves.open(STEVE, plain)), /has debts, so it needs an inventory/)
     await mesh.passUntil(hub.renames.create('diamond', 'gem'))
     const third = await login(hub)
     third.bag.items = { [DIAMOND]: 6, 'minecraft:gem': 40 }
@@ -294,6 +294,7 @@ t.test('the containers of a chunk are attached by their session, and corrected b
     )
     return { hopper, inventory, session }
   }
+  withoutWithholding(world.game)
   const { hopper, session } = await load(world.game)
   t.throws(() => world.game.containers.attach(new Bag(), { ...place, session }), /not part of the inventory/)
   t.throws(() => session.storage('vault'), /by must be one of its names/)

@@ -26,15 +26,14 @@ t.test('a disconnect in the middle of a take saves both halves of it', async (t)
   t.equal((await login(hub)).diamonds, 74)
 })
 
-t.test('a withdrawal whose rights arrive after the logout takes nothing', async (t) => {
+t.test('a take whose rights arrive after the logout takes nothing', async (t) => {
   await using world = await twoServers()
   const { game, hub, login, mesh } = world
   hub.storage('vault').deposit(DIAMOND, 10)
   await mesh.pass(1_000)
   const { session } = await login(game)
   const frozen = mesh.freeze('hub', 1_000)
-  const late = game.storage('vault').withdraw(DIAMOND, 10, { mode: 'backed', scope: session.scope })
-  const refused = t.rejects(late, { code: 'SCOPE_CLOSED' })
+  const refused = t.rejects(session.storage('vault').take(DIAMOND, 10), { code: 'SCOPE_CLOSED' })
   const closing = session.close()
   await frozen
   await mesh.passUntil(Promise.all([closing, refused]))

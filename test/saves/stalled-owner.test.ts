@@ -228,7 +228,7 @@ t.test('an idle session learns of a take-over although the player has logged out
 t.test('the longer limit is checked', async (t) => {
   await using world = await recommendedNetwork()
   for (const options of [
-    { takeOverAfterMs: undefined },
+    { takeOverAfterMs: undefined, takeOverSilentAfterMs: 60_000 },
     { takeOverSilentAfterMs: 60 },
     { takeOverSilentAfterMs: Number.NaN },
   ])

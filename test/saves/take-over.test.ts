@@ -3,6 +3,7 @@ import type { MeshNode, SaveReconciliation, SessionOptions } from '../../src/ind
 import type { SaveEnvelope } from '../../src/saves/core/save-envelope.js'
 import { MAX_CARRIED_MARKS } from '../../src/saves/core/save-envelope.js'
 import { makeSaveMark, parseSaveMark } from '../../src/saves/core/save-mark.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { Bag, carrierOnTwoServers, type Items, warningsOf } from './carrier.js'
 import { DIAMOND, inVault, STEVE } from './player.js'
 
@@ -22,8 +23,9 @@ async function network() {
     store: Connection = { mode: 'up' },
   ) => {
     const visit = await world.login(node, {
-      comparesAndSwaps: true,
       takeOverAfterMs: 2_000,
+      // A silent server keeps the save only until the login's timeout.
+      takeOverSilentAfterMs: undefined,
       onReconciled: (report) => reports.push(report),
       async write(save, { replaces }) {
         await store.beforeWrite?.()
@@ -80,6 +82,7 @@ for (const next of ['hub', 'game'] as const)
   t.test(`a closed save carries the mark, and a login on ${next} makes the correction once`, async (t) => {
     await using world = await network()
     const { hub, login, mesh, reports } = world
+    withoutWithholding(world.game)
     await world.unsavedInsertion()
     await mesh.passUntil(hub.storage('vault').take(DIAMOND, 20))
     mesh.crash('game')
@@ -99,6 +102,7 @@ for (const next of ['hub', 'game'] as const)
 t.test('a correction that no save contains is made again by the next session', async (t) => {
   await using world = await network()
   const { hub, login, mesh, reports } = world
+  withoutWithholding(world.game)
   await world.unsavedInsertion()
   await mesh.passUntil(hub.storage('vault').take(DIAMOND, 30))
   mesh.crash('game')
@@ -345,14 +349,18 @@ t.test('a session ends when its save has moved to another store, and leaves the 
 
 t.test('a lone server loads its own save without waiting for rights', async (t) => {
   await using world = await network()
-  await world.unsavedInsertion()
+  world.game.storage('vault').deposit(DIAMOND, 30)
+  const { store, vault } = await world.login(world.game)
+  store.mode = 'down'
+  await world.mesh.passUntil(vault.take(DIAMOND, 30))
+  await world.mesh.pass(300)
   for (const server of ['hub', 'game']) world.mesh.crash(server)
   const game = await world.mesh.start('game')
   await world.mesh.pass(5_000) // Until then, every login waits for a majority.
   const bag = new Bag()
   const options = { ...world.optionsFor(bag), comparesAndSwaps: true, takeOverAfterMs: 2_000 }
   await world.mesh.passUntil(game.saves.open(STEVE, options), { timeoutMs: 3_000 })
-  t.same([bag.items[DIAMOND], inVault(game)], [34, 30])
+  t.same([bag.items[DIAMOND], inVault(game)], [64, 30])
 })
 
 t.test('the mark of an unknown server is carried until it is accepted', async (t) => {

@@ -1,13 +1,15 @@
 import t from 'tap'
 import { type MeshNode, memorySaves } from '../../src/index.js'
+import { withoutWithholding } from '../node/unprotected-peer.js'
 import { Bag, carrierOnTwoServers, EMERALD, type Items } from './carrier.js'
-import { DIAMOND } from './player.js'
+import { DIAMOND, SAVED_BY_HAND } from './player.js'
 
 t.test(
   'a trade pays from a bank with borrowed rights, all or nothing, and a crash never splits it',
   async (t) => {
     await using world = await carrierOnTwoServers()
     const { game, hub, login, mesh } = world
+    withoutWithholding(game)
     hub.storage('bank').deposit('coin', 25)
     hub.storage('vault').deposit(EMERALD, 5)
     await mesh.pass(1_000)
@@ -56,12 +58,19 @@ for (const saved of [[], ['ann'], ['bob']])
       async (t) => {
         await using world = await carrierOnTwoServers()
         const { mesh } = world
+        withoutWithholding(world.game)
         const players = memorySaves()
         const kits: Record<string, Items> = { ann: { [DIAMOND]: 1 }, bob: { [EMERALD]: 50 } }
         const logIn = async (node: MeshNode, player: string) => {
           const bag = new Bag()
           const apply = (state: Items | undefined) => Object.assign(bag.items, state ?? kits[player])
-          const options = { ...players.of(player), inventory: bag, snapshot: () => bag.items, apply }
+          const options = {
+            ...players.of(player),
+            ...SAVED_BY_HAND,
+            inventory: bag,
+            snapshot: () => bag.items,
+            apply,
+          }
           return { bag, session: await mesh.passUntil(node.saves.open({ player }, options)) }
         }
         const online: Record<string, Awaited<ReturnType<typeof logIn>>> = {}

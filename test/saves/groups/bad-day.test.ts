@@ -140,7 +140,7 @@ t.test('a cut and a logout outlast a full disk', async (t) => {
   fillDisk(zone.node, false)
   await mesh.pass(10_000)
   t.same(await stored('ann', 'bob'), [90, 110])
-  t.same(zone.node.saves.unreconciled(), [{ scope: { player: 'ann' }, isOpen: true }])
+  t.same(zone.node.saves.unreconciled(), [], 'the partner was sent away, and is saved too')
 })
 
 t.test('a stop during an outage names every member as unsaved', async (t) => {

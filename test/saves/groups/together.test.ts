@@ -146,7 +146,7 @@ t.test('a debt takes from its own container first, and then from the others', as
   ann.session.correct([{ text: GEM, amount: -4n, by: 'gear' }])
   t.has(ann.state, { bag: { [GEM]: 100 }, gear: { [GEM]: 6 } })
   ann.session.correct([{ text: GEM, amount: -16n, by: 'gear' }])
-  t.same([gems(ann.state), ann.state.gear], [90, {}])
+  t.same([gems(ann.state), ann.state.gear], [90, { [GEM]: 0 }])
   ann.session.correct([{ text: GEM, amount: -95n, by: 'a broken hopper' }])
   t.match(ann.session.debts, [{ amount: -5n }])
   ann.state.gear[GEM] = 8

@@ -398,6 +398,7 @@ t.test('a run that awaits a move of another session finishes before the snapshot
   await using world = await network()
   const [ann, bob] = [await world.logIn(world.game, 'ann'), await world.logIn(world.game, 'bob')]
   ann.vault.insert(GEM, 10)
+  await world.mesh.passUntil(ann.session.save())
   const trade = ann.session.run(async () => {
     await new Promise((resolve) => world.game.on('hold', resolve))
     await bob.vault.take(GEM, 5)
@@ -491,7 +492,12 @@ for (const hasMoved of [false, true])
     async (t) => {
       await using world = await network()
       const { game, hub, mesh } = world
-      const options = { takeOverAfterMs: 500, maxUnsavedMs: 600_000, autosaveMs: 600_000 }
+      const options = {
+        takeOverAfterMs: 500,
+        takeOverSilentAfterMs: 5_000,
+        maxUnsavedMs: 600_000,
+        autosaveMs: 600_000,
+      }
       const former = await world.logIn(game, 'ann', options)
       mesh.cut('hub', 'game')
       await mesh.passUntil((await world.logIn(hub, 'ann', options)).session.close())

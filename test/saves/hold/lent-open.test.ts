@@ -10,6 +10,7 @@ import {
 import { adminAccess } from '../../../src/node/access/admin.js'
 import { TestMesh } from '../../../src/testing.js'
 import { type Items, warningsOf } from '../carrier.js'
+import { SAVED_BY_HAND } from '../player.js'
 
 const GEM = 'minecraft:gem'
 const CHUNK = { world: 'overworld/0,0' }
@@ -41,6 +42,7 @@ async function network() {
     const slot = stores.of('player' in scope ? scope.player : scope.world)
     return node.saves.open<Items>(scope, {
       ...slot,
+      ...SAVED_BY_HAND,
       ...plainInventory(items),
       read: (context) => delay(20).then(() => slot.read<Items>(context)),
       write: (save, { moment: _, ...context }) => delay(20).then(() => slot.write(save, context)),

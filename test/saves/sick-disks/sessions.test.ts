@@ -77,7 +77,7 @@ for (const [fault, strike] of Object.entries(FAULTS)) {
     t.equal(await count('lobby', ['ann']), 100)
   })
 
-  t.test(`a game with onSaveFailed keeps that player on a ${fault} disk, and chunks wait`, async (t) => {
+  t.test(`onSaveFailed does not keep that player on a ${fault} disk, and chunks wait`, async (t) => {
     const errors: SiloMeshError[] = []
     const onSaveFailed = ({ error }: { error: unknown }) => void errors.push(error as SiloMeshError)
     const { count, mesh, servers } = await network(t)
@@ -86,7 +86,7 @@ for (const [fault, strike] of Object.entries(FAULTS)) {
     for (const { session } of [ann, chunk]) session.storage('vault').insert(GEM, 10)
     strike(mesh, 'mine')
     await mesh.pass(30_000)
-    t.strictSame([ann.session.signal.aborted, chunk.session.signal.aborted], [false, false])
+    t.strictSame([ann.session.signal.aborted, chunk.session.signal.aborted], [true, false])
     t.match(errors[0], { message: /disk|space/ })
     mesh.heal()
     await mesh.pass(10_000)
