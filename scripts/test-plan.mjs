@@ -12,6 +12,7 @@ const GATE = [
   'backends/distance',
   'backends/nats/nats-backend',
   'backends/redis/redis-backend',
+  'docs/own-store',
   'save-stores/sql/cuts',
   'save-stores/sql/earlier-saves',
   'backends/sql/mariadb',

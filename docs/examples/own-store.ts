@@ -1,37 +1,51 @@
-// The store of one's own in docs/guide/save-stores.md.
-import type { Database } from 'better-sqlite3'
-import { customSaves, type SaveDriver, type SaveRecord, type SaveSwap } from 'silo-mesh'
+// The store of one's own in docs/guide/save-stores.md. Redis needs `appendfsync always` for it, and no automatic failover.
+import type { Redis } from 'ioredis'
+import { customSaves, type SaveDriver, type SaveSwap } from 'silo-mesh'
 import type { ItemCounts, SaveDescription } from 'silo-mesh/server'
 
-export function sqliteDriver(db: Database): SaveDriver {
-  db.pragma('synchronous = FULL')
-  db.exec('CREATE TABLE IF NOT EXISTS saves (kind, id, json, mark, PRIMARY KEY (kind, id))')
-  const select = db.prepare<object, SaveRecord>(
-    'SELECT json, mark FROM saves WHERE kind = :table AND id = :id',
-  )
-  const replace = db.prepare('REPLACE INTO saves VALUES (:table, :id, :json, :mark)')
-  const remove = db.prepare('DELETE FROM saves WHERE kind = :table AND id = :id AND mark IS :expected')
-  const ids = db.prepare<[string], string>('SELECT id FROM saves WHERE kind = ?').pluck()
-  const swapIf = db.transaction((swaps: readonly SaveSwap[], mayBeRepeated: boolean) => {
-    const matches = swaps.every((swap) => {
-      const stored = select.get(swap)?.mark ?? null
-      return stored === swap.expected || (mayBeRepeated && stored === swap.mark)
-    })
-    if (matches) for (const swap of swaps) replace.run(swap)
-    return matches
-  }).immediate
+/** Each table is two hashes by id, one of states and one of marks. */
+const keysOf = (table: string) => [`saves:${table}`, `marks:${table}`] as const
+
+const SWAP = `
+local swaps, mayBeRepeated = cjson.decode(ARGV[1]), ARGV[2] == 'true'
+for i, swap in ipairs(swaps) do
+  local stored = redis.call('HGET', KEYS[2 * i], swap.id) or cjson.null
+  if stored ~= swap.expected and not (mayBeRepeated and stored == swap.mark) then return 0 end
+end
+for i, swap in ipairs(swaps) do
+  redis.call('HSET', KEYS[2 * i - 1], swap.id, swap.json)
+  redis.call('HSET', KEYS[2 * i], swap.id, swap.mark)
+end
+return 1`
+const READ = `return { redis.call('HGET', KEYS[1], ARGV[1]), redis.call('HGET', KEYS[2], ARGV[1]) }`
+const REMOVE = `
+if redis.call('HGET', KEYS[2], ARGV[1]) ~= ARGV[2] then return 0 end
+redis.call('HDEL', KEYS[1], ARGV[1])
+return redis.call('HDEL', KEYS[2], ARGV[1])`
+
+export function redisDriver(redis: Redis): SaveDriver {
+  const run = (script: string, keys: readonly string[], ...values: string[]) =>
+    redis.eval(script, keys.length, ...keys, ...values)
+  const swapIf = async (swaps: readonly SaveSwap[], mayBeRepeated: boolean) => {
+    const keys = swaps.flatMap(({ table }) => keysOf(table))
+    return (await run(SWAP, keys, JSON.stringify(swaps), String(mayBeRepeated))) === 1
+  }
   return {
-    read: async (key) => select.get(key),
-    swap: async (swap) => swapIf([swap], false),
-    swapAll: async (swaps) => swapIf(swaps, true),
-    remove: async (key) => remove.run(key).changes > 0,
+    async read({ id, table }) {
+      const [json, mark] = (await run(READ, keysOf(table), id)) as [string | null, string | null]
+      return json === null ? undefined : { json, mark }
+    },
+    swap: (swap) => swapIf([swap], false),
+    swapAll: (swaps) => swapIf(swaps, true),
+    remove: async ({ expected, id, table }) => (await run(REMOVE, keysOf(table), id, expected ?? '')) === 1,
     async *list(table) {
-      yield* ids.all(table)
+      yield* await redis.hkeys(keysOf(table)[0])
     },
   }
 }
 
-export function playersIn(driver: SaveDriver) {
+export function playersIn(redis: Redis) {
+  const driver = redisDriver(redis)
   const player: SaveDescription<ItemCounts> = {
     create: () => ({ gold: 100 }),
     inventory: (bag) => bag,

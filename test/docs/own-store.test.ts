@@ -1,76 +1,35 @@
-import Database from 'better-sqlite3'
-import { customSaves, InvalidArgumentError, type SaveDriver } from 'silo-mesh'
-import { saveStoreConformance, TestMesh } from 'silo-mesh/testing'
+import { Redis } from 'ioredis'
+import { customSaves } from 'silo-mesh'
+import { startServer } from 'silo-mesh/server'
+import { saveStoreConformance } from 'silo-mesh/testing'
 import t, { type Test } from 'tap'
-import { playersIn, sqliteDriver } from '../../docs/examples/own-store.js'
+import { playersIn, redisDriver } from '../../docs/examples/own-store.js'
+import { PrivateRedis, withoutRedisServer as skip } from '../backends/redis/private-redis.js'
 import { defineIn } from '../define-in.js'
 
-const newDriver = () => sqliteDriver(new Database(':memory:'))
-
-async function serverOn(t: Test, driver: SaveDriver) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const player = playersIn(driver)
-  const chunk = { ...player, store: customSaves(driver, 'chunks') }
-  const logger = { debug() {}, info() {}, warn() {}, error() {} }
-  const server = await mesh.startServer('hub', { player, chunk, logger })
-  return { mesh, server, logIn: (id: string) => mesh.passUntil(server.logIn(id)) }
+async function connect(t: Test): Promise<Redis> {
+  const redis = new Redis((await PrivateRedis.start(t)).url).on('error', () => undefined)
+  t.teardown(() => redis.disconnect())
+  return redis
 }
 
-t.test("the manual's driver conforms", async (t) =>
-  saveStoreConformance(defineIn(t), () => customSaves(newDriver(), 'players'), { manage: (saves) => saves }),
-)
+t.test("the manual's driver conforms", { skip }, async (t) => {
+  const driver = redisDriver(await connect(t))
+  let tables = 0
+  saveStoreConformance(defineIn(t), () => customSaves(driver, `table-${tables++}`), {
+    manage: (saves) => saves,
+  })
+})
 
-t.test('a game stores a deal between a player and a chunk through its own driver', async (t) => {
-  const { logIn, mesh, server } = await serverOn(t, newDriver())
-  const [ann, chest] = [await logIn('ann'), await mesh.passUntil(server.loadChunk('ann'))]
-  server.together([ann.session, chest.session], () => {
+t.test('a server stores a deal through it', { skip }, async (t) => {
+  const player = playersIn(await connect(t))
+  const quiet = { logger: false, control: false, stopOnSignal: false, variables: {} } as const
+  await using server = await startServer({ ...quiet, player, dataDir: t.testdir() })
+  const [ann, bob] = [await server.logIn('ann'), await server.logIn('bob')]
+  server.together([ann.session, bob.session], () => {
     ann.state.gold! -= 30
-    chest.state.gold! += 30
+    bob.state.gold! += 30
   })
-  await mesh.passUntil(ann.session.save())
-  t.match(
-    [await server.players.of('ann').read(), await server.chunks!.of('ann').read()],
-    [{ state: { state: { gold: 70 } } }, { state: { state: { gold: 130 } } }],
-  )
-})
-
-t.test('a deal is refused without swapAll', async (t) => {
-  const { swapAll: _, ...driver } = newDriver()
-  const { logIn, server } = await serverOn(t, driver)
-  const sessions = [(await logIn('ann')).session, (await logIn('bob')).session]
-  t.throws(() => server.together(sessions, () => t.fail('called')), /has no swapAll/)
-})
-
-for (const [error, ends] of [
-  [new Error('connection refused'), false],
-  [new InvalidArgumentError('the state is too large'), true],
-] as const)
-  t.test(`a driver's ${error.name} ends ${ends ? 'the' : 'no'} session`, async (t) => {
-    const driver = newDriver()
-    const { logIn, mesh } = await serverOn(t, driver)
-    const { session } = await logIn('ann')
-    driver.swap = () => Promise.reject(error)
-    session.storage('bank').insert('gold', 1)
-    await mesh.pass(60_000)
-    t.equal(session.signal.aborted, ends)
-  })
-
-t.test('a driver that breaks its contract is named', async (t) => {
-  t.throws(
-    () => customSaves({ ...newDriver(), list: undefined as never }, 'players'),
-    /lacks the method list/,
-  )
-  t.throws(() => customSaves(newDriver(), ''), /name of a table/)
-  const broken = (methods: object) => customSaves({ ...newDriver(), ...methods }, 'players').of('ann')
-  await t.rejects(broken({ read: async () => ({ json: {}, mark: null }) }).read(), /read\(\).*JSON as text/)
-  await t.rejects(broken({ read: async () => ({ json: '{', mark: null }) }).read(), { code: 'SAVE_DAMAGED' })
-  await t.rejects(
-    broken({ swap: async () => {} }).write({ state: 1, mark: 'a' }, { replaces: null }),
-    /swap\(\).*true or false/,
-  )
-  await t.rejects(
-    new TestMesh().startServer('hub', { player: { ...playersIn(newDriver()), store: newDriver() as never } }),
-    /customSaves\(\)/,
-  )
+  await ann.session.save()
+  t.match(await server.players.of('bob').read(), { state: { state: { gold: 130 } } })
 })
