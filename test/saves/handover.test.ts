@@ -114,7 +114,7 @@ t.test('what cannot be undone is corrected once, however often the handover is i
   await mesh.passUntil(hub.storage('vault').withdraw(DIAMOND, 20, { mode: 'backed' }))
   mesh.crash('game')
   await mesh.start('game')
-  await t.rejects(login(hub, { write: () => Promise.reject(new Error('disk full')) }), /disk full/)
+  await t.rejects(login(hub, { apply: () => Promise.reject(new Error('out of memory')) }), /out of memory/)
   // These would let a second reconciliation undo more than the first.
   hub.storage('vault').deposit(DIAMOND, 20)
   await mesh.pass(1_000)

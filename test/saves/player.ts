@@ -90,7 +90,8 @@ export async function twoServers() {
   await mesh.pass(3_000)
   const file = new SaveFile()
   const login = (node: MeshNode, options?: Partial<SessionOptions<number>>) =>
-    mesh.passUntil(new Login(node, file).open(options))
+    // The corrections are reported just after the login.
+    mesh.passUntil(new Login(node, file).open(options)).finally(() => mesh.pass(0))
   return { mesh, hub, game, file, login, [Symbol.asyncDispose]: () => mesh.stop() }
 }
 

@@ -184,7 +184,7 @@ t.test(
     const second = await login(hub)
     t.same([second.bag.items, second.session.debts], [{}, [{ text: DIAMOND, amount: -36n, by: undefined }]])
     await mesh.passUntil(second.session.close())
-    const { openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
+    const { dealsSince: _since, openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
     t.same(envelope, { siloMeshSave: 1, state: {}, debts: [{ text: DIAMOND, amount: '-36' }] })
     await mesh.passUntil(hub.renames.create('diamond', 'gem'))
     const third = await login(hub)

@@ -33,11 +33,11 @@ t.test('a take whose rights arrive after the logout takes nothing', async (t) =>
   await mesh.pass(1_000)
   const { session } = await login(game)
   const frozen = mesh.freeze('hub', 1_000)
-  const refused = t.rejects(session.storage('vault').take(DIAMOND, 10), { code: 'SCOPE_CLOSED' })
+  const late = session.storage('vault').take(DIAMOND, 10)
   const closing = session.close()
   await frozen
-  await mesh.passUntil(Promise.all([closing, refused]))
-  t.equal(inVault(game), 10)
+  const [{ amount }] = await mesh.passUntil(Promise.all([late, closing]))
+  t.same([amount, inVault(game)], [0n, 10])
 })
 
 t.test('a waiting save holds back new operations, and gives up on one that never ends', async (t) => {

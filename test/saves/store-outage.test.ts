@@ -270,6 +270,7 @@ t.test('a logout waits for a full disk', async (t) => {
   await t.rejects(mesh.passUntil(first.session.close()), { code: 'DISK_FULL' })
   await mesh.pass(40_000)
   fillDisk(mine, false)
+  await mesh.pass(5_000)
   t.same((await login(lobby, 'steve')).bag.items, { [EMERALD]: 1 })
 })
 

@@ -66,7 +66,7 @@ t.test(
     const game = await mesh.start('game')
     await mesh.pass(10_000)
     t.same([diamonds(), inVault(hub), session.awaitedServers], [64, 0, []])
-    const { openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
+    const { dealsSince: _since, openedBy: _, ...envelope } = row.stored!.state as SaveEnvelope<unknown>
     t.same(envelope, { siloMeshSave: 1, state: { [DIAMOND]: 64 }, debts: [], mayBeTakenOver: true })
     t.equal(reports.length, 1)
     t.match(reports[0], {

@@ -89,7 +89,7 @@ export function network(t: Test) {
   return { database, hopper, launch, logIn, mesh, players: game.player.store, start, take, until }
 }
 
-/** `mule` and `near` play on `zone`, and `far` on `town`. The mule's game keeps a session whose saves fail. */
+/** `mule` and `near` play on `zone`, and `far` on `town`. */
 export async function guild(t: Test, ofZone?: Options, ofTown?: Options) {
   const tools = network(t)
   const { logIn, start } = tools

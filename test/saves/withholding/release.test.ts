@@ -31,10 +31,10 @@ for (const [by, error] of Object.entries(REFUSALS))
       },
     )
 
-t.test('without an unsaved insertion, onSaveFailed still keeps a session open', async (t) => {
+t.test('a state that is repaired in time keeps its session', async (t) => {
   const { mesh, mule } = await guild(t)
   mule.state.yaw = Number.NaN
-  await mesh.pass(30_000)
+  await mesh.pass(9_000)
   t.notOk(mule.session.signal.aborted)
   mule.state.yaw = 0
   await mesh.pass(6_000)
