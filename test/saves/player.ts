@@ -91,7 +91,7 @@ export async function twoServers() {
   const file = new SaveFile()
   const login = (node: MeshNode, options?: Partial<SessionOptions<number>>) =>
     // The corrections are reported just after the login.
-    mesh.passUntil(new Login(node, file).open(options)).finally(() => mesh.pass(0))
+    mesh.passUntil(new Login(node, file).open(options)).finally(() => mesh.pass(10))
   return { mesh, hub, game, file, login, [Symbol.asyncDispose]: () => mesh.stop() }
 }
 
