@@ -32,7 +32,7 @@ export const UNCALLED_METHODS: Readonly<Record<string, string>> = {
   'Saves.closeAll': 'test/saves/session.test.ts',
   'SeenEvents.add': 'test/items/events/seen-events.test.ts',
   'SeenEvents.toJSON': 'test/items/events/seen-events.test.ts',
-  'SessionStorage.items': 'test/server/defaults.test.ts',
+  'SessionStorage.items': 'test/server/protections.test.ts',
   'SessionStorage.list': 'test/saves/session-storage.test.ts',
   'SessionStorage.preload': 'test/items/keepers/keepers.test.ts',
   'SessionStorage.quantity': 'test/saves/session-storage.test.ts',

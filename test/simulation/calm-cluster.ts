@@ -22,15 +22,17 @@ export function calmCluster(
       maxWallOffsetMs: 0,
       record: false,
     },
-    (server, environment) =>
-      MeshNode.start({
+    (server, environment) => {
+      const options = optionsOf(server)
+      return MeshNode.start({
         clusterId: 'test',
         serverId: names[server]!,
         secret: new Uint8Array(32),
-        ...(optionsOf(server).dataDir === undefined && { durability: 'memory' }),
-        ...optionsOf(server),
+        ...(options.dataDir === undefined && { durability: 'memory' }),
+        ...options,
         environment,
-      }),
+      })
+    },
     {
       running: () => undefined,
       gone: () => undefined,
