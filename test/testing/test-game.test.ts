@@ -80,7 +80,7 @@ t.test('a test that shows nothing does not pass', async (t) => {
         actions: { ...actions, idle: ({ sleep }) => sleep(300) },
         stock: { guild: { [COIN]: 50 } },
       },
-      /changed a save: idle\./,
+      /moved or made a counted item: idle\./,
     ],
     [
       { actions: { drift: ({ me }) => me.session.storage('guild').insert(COIN, ++calls) } },

@@ -3,7 +3,6 @@ import {
   type ItemCounts,
   type LentSaves,
   type MeshNode,
-  PLAYER_OPTIONS,
   type PlainInventoryOptions,
   plainInventory,
 } from '../../../src/index.js'
@@ -19,7 +18,6 @@ export function gameOn(
     const items = { ...kit }
     const all = {
       ...store.of(player),
-      ...PLAYER_OPTIONS,
       ...plainInventory(items, limits),
       ...ofSessions,
       ...options,

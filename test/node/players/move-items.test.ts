@@ -99,7 +99,7 @@ t.test('a move goes through all containers, and finds a large item by its key', 
   const saves: LentSaves = { open: (_, options) => open(options) }
   await mesh.passUntil(c.players.take('ann', { storage: 'bank', item: DIAMOND, amount: 6, saves }))
   await mesh.passUntil(c.players.take('ann', { storage: 'bank', item: book.key, saves }))
-  t.same(await storedItems(store, 'ann'), { hand: {}, pack: { [DIAMOND]: 1 } })
+  t.same(await storedItems(store, 'ann'), { hand: { [DIAMOND]: 0 }, pack: { [DIAMOND]: 1 } })
 })
 
 t.test('a restore leaves a record that is no move', async (t) => {
@@ -118,7 +118,7 @@ t.test('a restore leaves a record that is no move', async (t) => {
   t.strictSame((await restore()).changes, [])
   t.strictSame((await draft({ by: 'staff:kim' })).plans, [])
   t.strictSame((await mesh.passUntil(c.ledger.sums({ groupBy: ['item'] }))).sums, [])
-  t.same(await items(), { [DIAMOND]: 10 })
+  t.same(await items(), { [DIAMOND]: 10, 'a:dirt': 0 })
 })
 
 t.test('the record is a refusal on the disk, which version 0.6.0 counts and copies', async (t) => {

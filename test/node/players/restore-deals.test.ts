@@ -65,7 +65,10 @@ t.test('a large item that a deal brought returns although only its line has the 
   bob.state[book] = 1
   give(bob, ann, 1, book)
   delete ann.state[book]
-  t.match(await restore(), { changes: [{ amount: 1n, text: /(a page ){1000}/ }], skipped: [] })
+  t.match(await restore({ acceptDoubling: true }), {
+    changes: [{ amount: 1n, text: /(a page ){1000}/ }],
+    skipped: [],
+  })
 })
 
 t.test('a plan says that a deal could not be counted', async (t) => {

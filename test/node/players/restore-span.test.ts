@@ -131,7 +131,8 @@ for (const version of ['0.6.0', '0.7.0'])
     const second = await zone('zone', { dataDir: '/second' })
     await play(second, bank(30))
     await play(second, lose)
-    await restore(to)
+    // Such a save does not show whether its deals have lines.
+    await restore(to, { acceptDoubling: version === '0.6.0' })
     t.strictSame(await items(), { [GOLD]: 70 })
   })
 
@@ -175,7 +176,7 @@ for (const [history, reason] of [
       await mesh.passUntil(before.stop())
     }
     const to = await play(b)
-    const without = await zone('zone', { ledger: undefined } as unknown as TestNodeOptions)
+    const without = await zone('zone', { ledger: false })
     await play(without, bank(30))
     if (history === 'leaves without it') await leave(without)
     else {
@@ -189,7 +190,7 @@ for (const [history, reason] of [
 
 t.test('a save that was put back to an older copy needs consent for the sessions that follow', async (t) => {
   const { a, b, bank, c, lose, play, restore, store, zone } = await network(t)
-  const without = await zone('zone', { ledger: undefined } as unknown as TestNodeOptions)
+  const without = await zone('zone', { ledger: false })
   await play(b)
   const older = (await store.of('steve').read<object>())!
   const to = await play(a)
@@ -209,8 +210,9 @@ t.test('a clock that is set back between two sessions puts no move before the sa
   shiftClock(mover, -20_000)
   await play(mover, bank(30))
   await play(mover, lose)
-  await t.rejects(restore(to), /clocks cannot tell/)
-  const { dealsUncovered } = await restore(to, { acceptDoubling: true })
+  await t.rejects(restore(to), /may double items/)
+  const { dealsUncovered, uncovered } = await restore(to, { acceptDoubling: true })
+  t.match(uncovered.join(), /clocks cannot tell/)
   t.match(dealsUncovered, [/a server's clock was set back/])
 })
 
@@ -328,7 +330,7 @@ t.test('restarts of all servers make neither a restore nor its undo ask for cons
   t.strictSame([await items(), nodes.c.storage('bank').quantity(GOLD)], [{ [GOLD]: 57 }, 43n])
   await mesh.pass(10_000)
   await restore(undo!)
-  t.strictSame(await items(), {})
+  t.strictSame(await items(), { [GOLD]: 0 })
 })
 
 t.test('a name that is used again after a departure needs no consent', async (t) => {

@@ -53,8 +53,10 @@ t.test('a restore brings back what was lost, leaves what was moved, and can be t
   const robbed = { 'a:gold': 20, 'a:gem': 1, 'a:block': 1 }
   const nonZero = async () => Object.fromEntries(Object.entries(await items()).filter(([, count]) => count))
 
+  // The earlier save has no gem, so the lost one is an excess.
+  const consent = { acceptItems: ['a:gem'] }
   const plan = await mesh.passUntil(
-    b.node.players.planRestore('steve', { to: first.timeMs + 1, saves: b.saves }),
+    b.node.players.planRestore('steve', { to: first.timeMs + 1, saves: b.saves, ...consent }),
   )
   t.strictSame(shown(plan.changes), ['-1 a:block', '1 a:gem', '50 a:gold', '9 a:ore', '1 a:sword'])
   t.strictSame(plan.moves.map(({ amount, item, storage }) => `${storage} ${amount} ${item}`).sort(), [
@@ -64,7 +66,7 @@ t.test('a restore brings back what was lost, leaves what was moved, and can be t
   ])
   t.strictSame([plan.save.state, plan.needsConsent, await nonZero()], [KIT, false, robbed])
 
-  const { undo } = await restore({ revision: plan.revision })
+  const { undo } = await restore({ revision: plan.revision, ...consent })
   t.strictSame(await nonZero(), { ...KIT, 'a:gold': 70, 'a:gem': 2 })
   t.equal(a.node.storage('bank').quantity('a:gold'), 20n)
   const stored = await store.of('steve').read()
@@ -126,7 +128,7 @@ t.test('no consent restores a player who is online or not reconciled, or to a sa
 })
 
 t.test('a span that the ledgers do not cover needs consent', async (t) => {
-  await using world = await network({})
+  await using world = await network({ ledger: false })
   await world.play(world.b, ({ items }) => delete items['a:sword'])
   await t.rejects(world.restore(), { code: 'CONFLICT', message: /server b keeps no ledger.*acceptDoubling/ })
   t.equal((await world.items())['a:sword'], undefined)
@@ -190,7 +192,7 @@ t.test('a large item returns with its data, and a renamed one under its present 
   const to = await mesh.passUntil(play())
   const isForgotten = () => coreOf(node).vocabulary.definitionOf!(node.item(letter).key) === undefined
   await until(isForgotten, { mesh, stepMs: 5_000, timeoutMs: 300_000 })
-  await mesh.passUntil(node.players.restore('steve', { to, saves }))
+  await mesh.passUntil(node.players.restore('steve', { to, saves, acceptDoubling: true }))
   t.strictSame(await storedItems(store, 'steve'), { [book]: 1, [letter]: 1, 'a:new': 3 })
 })
 
@@ -237,7 +239,7 @@ t.test(
     await mesh.passUntil(play())
     t.strictSame(await storedItems(store, 'steve'), {
       level: 7,
-      bags: { hand: {}, pack: { 'a:gold': 20, 'a:gem': 1 } },
+      bags: { hand: { 'a:gold': 0 }, pack: { 'a:gold': 20, 'a:gem': 1 } },
     })
   },
 )

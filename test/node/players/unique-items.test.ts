@@ -151,9 +151,9 @@ for (const wear of [0, 7])
       world.node.storage('mailbox').deposit(sword(wear), 1)
       await world.play('ann', {}, ({ session }) => session.storage('mailbox').take(sword(wear), 1))
       await world.play('ann', { [sword(wear)]: -1 })
-      t.match(await world.restore(), { withheld: [{ item: sword(), amount: 1n }] })
+      t.match(await world.restore(), { withheld: [{ item: sword(wear), amount: 1n }] })
       await world.restore()
-      t.same(await world.items(), { [sword(wear)]: 1 })
+      t.same(await world.items(), { [sword()]: 1 })
     },
   )
 
@@ -248,9 +248,8 @@ t.test('the first restore on a server learns the identity from a session, for a 
   const fresh = await mesh.start('fresh', { ledger: {} })
   await mesh.passUntil(fresh.ready)
   const { saves } = gameOn(fresh, store, {}, { identityComponent: 'uid' })
-  t.strictSame(shown((await mesh.passUntil(fresh.players.restore('ann', { to, saves }))).changes), [
-    '1 a:gem',
-  ])
+  const { changes } = await mesh.passUntil(fresh.players.restore('ann', { to, saves, acceptDoubling: true }))
+  t.strictSame(shown(changes), ['1 a:gem'])
 })
 
 t.test('an accepted box needs further consent if the player keeps some of its contents', async (t) => {
@@ -273,8 +272,9 @@ t.test('a repetition changes nothing after a box has been cut for two items', as
     await world.play('ann', {}, ({ session }) => session.storage('mailbox').take(item, 1))
     await world.play('ann', { [world.node.item(item).text]: -1 })
   }
-  t.equal((await world.restore()).changes.length, 2)
-  t.strictSame((await world.restore()).changes, [])
+  const consent = { acceptDoubling: true }
+  t.equal((await world.restore(consent)).changes.length, 2)
+  t.strictSame((await world.restore(consent)).changes, [])
 })
 
 t.test(
@@ -312,12 +312,12 @@ t.test('the other states of its contents give way to an accepted box', async (t)
   t.strictSame(shown((await world.restore({ acceptItems: [key] })).changes), [`1 ${key}`])
 })
 
-t.test('a box that returns once in place of twice needs no consent', async (t) => {
+t.test('a box returns once in place of twice, even with consent to the excess', async (t) => {
   const full = box(sword(), 'a:gem')
   await using world = await network({ [full]: 1 })
   world.node.storage('mailbox').deposit(full, 1)
   await world.play('ann', { [full]: -1 }, ({ session }) => session.storage('mailbox').take(full, 1))
   await world.play('ann', { [world.node.item(full).text]: -1, 'a:gem': 1 })
-  await world.restore()
-  t.same(await world.items(), { [world.node.item(full).text]: 1 })
+  await world.restore({ acceptDoubling: true })
+  t.same(await world.items(), { [world.node.item(full).text]: 1, 'a:gem': 0 })
 })
