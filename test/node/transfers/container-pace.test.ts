@@ -4,6 +4,8 @@ import { TestMesh } from '../../../src/testing/test-mesh.js'
 
 const ORE = 'minecraft:iron_ore'
 const ROUND_MS = 250
+/** An output that has had its due of a scarce item rests for so long at most, even if more arrives. */
+const REST_MS = 1_000
 const placeOf = (x: number) => ({ world: 'overworld', position: { x, y: 65, z: 0 } })
 
 /** Holds up to `space` ore, and counts the node's calls. */
@@ -109,6 +111,7 @@ t.test('a quiet container is looked at once a second, unless there is news', asy
     attached.wake()
     await mesh.pass(ROUND_MS + 10)
     t.equal(output.held, round, 'the game wakes the input, and its deposit wakes the output')
+    await mesh.pass(REST_MS)
   }
 })
 
@@ -172,17 +175,20 @@ for (const rate of [4, 64])
     t.ok(vault.quantity(ORE) <= 4n)
   })
 
-t.test('an output that waits for rights does not rest', async (t) => {
-  const { attach, mesh, vault } = await base(t)
-  const machine = new Machine()
-  await attach(machine, { direction: 'output' }, await mesh.start('b', { batchContainers: true }))
-  await mesh.pass(5_000)
-  for (let deposit = 1; deposit <= 4; deposit++) {
+// Each round of a period has a mesh of its own, because a second deposit would be dealt, and then waits for the next period.
+for (const round of [0, 1, 2, 3])
+  t.test(`an output that waits for rights does not rest, from round ${round} on`, async (t) => {
+    const { attach, mesh, vault } = await base(t)
+    const machine = new Machine()
+    await attach(machine, { direction: 'output' }, await mesh.start('b'))
+    await mesh.pass(5_000 + round * ROUND_MS)
     vault.deposit(ORE, 1)
     await mesh.pass(3 * ROUND_MS)
-    t.equal(machine.held, deposit)
-  }
-})
+    t.equal(machine.held, 1)
+    vault.deposit(ORE, 1)
+    await mesh.pass(REST_MS + 3 * ROUND_MS)
+    t.equal(machine.held, 2)
+  })
 
 t.test('a game server batches its containers unless it says otherwise', async (t) => {
   await using mesh = new TestMesh()
