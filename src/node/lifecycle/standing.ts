@@ -1,6 +1,6 @@
 /** What a server must have heard from its mesh before it loads saves, or undoes the moves of its earlier runs. */
 
-import { AbortedError, NotRunningError } from '../../base/model/errors.js'
+import { AbortedError, LinkRefusedError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline } from '../../base/util/deadline.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -14,7 +14,16 @@ export async function awaitFirstLink(core: NodeCore, signal: AbortSignal): Promi
       'this server has a new data directory, and admits nobody until it has met its mesh; check its peers and the secret, and try again',
     )
   const deadline = new Deadline({ timeoutMs: FIRST_LINK_MS, signal, environment: core.environment, expired })
-  await deadline.wait(core.ready).finally(() => deadline.dispose())
+  try {
+    await deadline.wait(core.ready)
+  } catch (error) {
+    if (!(error instanceof LinkRefusedError && error.reason === 'name-in-use')) throw error
+    // A server without a disk is refused after each crash until its name is free again, and has met its mesh all the same.
+    core.readiness.requireAccepted()
+    if (core.config.dataDir !== undefined) throw error
+  } finally {
+    deadline.dispose()
+  }
 }
 
 /** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */

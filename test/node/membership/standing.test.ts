@@ -4,6 +4,8 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import { MeshNode } from '../../../src/index.js'
+import { OWNER_HAS_DISK } from '../../../src/mesh/link/admission.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { recommendedNetwork } from '../../saves/database.js'
@@ -38,28 +40,40 @@ t.test('a server is alone, loading, ready, and in the end has left', async (t) =
   t.same([...seen, farm.status().standing], ['alone', 'loading', 'ready', 'left'])
 })
 
-t.test(
-  'a refused server takes no logins and no moves, saves a logout, and recovers once its name is released',
-  async (t) => {
-    await using world = await withLostDirectory()
-    const { lobby, login, mesh, mine } = world
-    const steve = await login(mine, 'steve')
-    steve.vault.insert(DIAMOND, 10)
-    mesh.heal()
-    await until(() => mine.status().standing === 'refused', { mesh })
-    t.equal(world.warnings.filter((text) => /had taken 10 \S*diamond in vault/.test(text)).length, 1)
-    t.throws(() => steve.vault.insert(DIAMOND, 1), REFUSED)
-    await t.rejects(steve.vault.take(DIAMOND, 1), REFUSED)
-    await t.rejects(login(mine, 'alex'), REFUSED)
-    steve.bag.items[DIAMOND] = 50
-    await mesh.passUntil(steve.session.close())
+t.test('a refused server takes no logins and no moves, and recovers once its name is released', async (t) => {
+  await using world = await withLostDirectory()
+  const { lobby, login, mesh, mine } = world
+  await t.rejects(login(mine, 'steve'), { code: 'NOT_RUNNING', message: /until it has met its mesh/ })
+  const vault = mine.storage('vault')
+  vault.deposit(DIAMOND, 10)
+  mesh.heal()
+  await until(() => mine.status().standing === 'refused', { mesh })
+  t.equal(world.warnings.filter((text) => /had taken 10 \S*diamond in vault/.test(text)).length, 1)
+  await t.rejects(login(mine, 'alex'), REFUSED)
 
-    lobby.members.releaseName('mine')
-    await until(() => mine.status().standing === 'ready', { mesh })
-    await mesh.pass(20_000)
-    t.same([(await login(mine, 'steve')).diamonds(), inVault(lobby)], [50, 10])
-  },
-)
+  lobby.members.releaseName('mine')
+  await until(() => mine.status().standing === 'ready', { mesh })
+  await mesh.pass(20_000)
+  t.same([(await login(mine, 'steve')).diamonds(), inVault(lobby)], [64, 10])
+})
+
+t.test('a server that is refused while it has players takes no moves, and saves a logout', async (t) => {
+  await using world = await recommendedNetwork()
+  const { login, mesh, start } = world
+  await start('match', withoutDisk)
+  await mesh.pass(5_000)
+  mesh.crash('match')
+  const match = await start('match', withoutDisk)
+  const steve = await login(match, 'steve')
+  const detail = `the name 'match' belongs to a server with another key${OWNER_HAS_DISK}`
+  coreOf(match).emitter.emit('linkRefused', { peer: 'lobby', reason: 'name-in-use', detail, by: 'remote' })
+  const refused = { code: 'LINK_REFUSED', message: /silo-mesh release match/ }
+  t.throws(() => steve.vault.insert(DIAMOND, 1), refused)
+  await t.rejects(steve.vault.take(DIAMOND, 1), refused)
+  steve.bag.items[DIAMOND] = 50
+  await mesh.passUntil(steve.session.close())
+  t.equal((await login(world.lobby, 'steve')).diamonds(), 50)
+})
 
 t.test(
   'a server without a disk takes players right after a restart, before its name is free again',
