@@ -101,15 +101,18 @@ t.test('when their time is up they say that the server is loading', async (t) =>
 t.test('a trade on a loading server waits, or says why it is refused', async (t) => {
   await using world = await stocked()
   const { mesh } = world
-  const match = await mesh.start('match', { role: 'member' })
-  mesh.cut('match', 'lobby')
+  // Only a server without a disk admits players before it has loaded, while its name is still held after a crash.
+  const inMemory = { role: 'member', dataDir: undefined as never, durability: 'memory' } as const
+  await mesh.start('match', inMemory)
+  await mesh.pass(5_000)
+  mesh.crash('match')
+  const match = await mesh.start('match', inMemory)
   const vault = await logIn(mesh, match)
   await t.rejects(
     vault.trade([{ item: LAST, take: 1 }]),
     { code: 'TRADE_REFUSED', message: /has not loaded the storages/ },
     'alone, it cannot wait for anybody',
   )
-  mesh.heal()
   await mesh.passUntil(new Promise((linked) => match.on('linkUp', linked)))
   await t.rejects(vault.trade([{ item: LAST, take: 1 }], { timeoutMs: 0 }), {
     loading: true,

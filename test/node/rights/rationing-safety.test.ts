@@ -40,7 +40,7 @@ async function chunkServer(mesh: TestMesh, name: string) {
   return async (x: number, machines: readonly ('farm' | 'furnace')[]) => {
     const at = (y: number) => ({ world: 'w', position: { x, y, z: 0 } })
     const anchor = await mesh.passUntil(anchors.create({ storage: 'pool', ...at(9) }))
-    const chunk = await mesh.passUntil(server.loadChunk(`w/${x},0`, { onSaveFailed: () => undefined }))
+    const chunk = await mesh.passUntil(server.loadChunk(`w/${x},0`))
     for (const [y, machine] of machines.entries()) {
       const direction = machine === 'farm' ? 'input' : 'output'
       await mesh.passUntil(
@@ -109,11 +109,12 @@ for (const isSpoilt of [false, true])
       await mesh.pass(15_000)
       for (const { furnace } of chunks) furnace[ORE] = 0
       chunks[0]!.unsaveable = chunks[0]
-      await grow(mesh, chunks[0]!, 20)
+      // The session of such a chunk ends after ten seconds.
+      await grow(mesh, chunks[0]!, 6)
       await mesh.pass(3_000)
       t.strictSame(
         chunks.map(({ furnace }) => furnace[ORE]),
-        [180, 0, 0],
+        [54, 0, 0],
       )
       delete chunks[0]!.unsaveable
     },
