@@ -66,7 +66,7 @@ t.test('a mistyped option gets the one that was meant, and leaves no files', asy
 
 t.test('a variable that names an option is read, or causes a warning', async (t) => {
   const idle = [
-    'PRELOAD_ON_TAKE',
+    'PRELOAD_HALF',
     'DEFAULTS',
     'MAX_UNSAVED_MS',
     'LEDGER_MAX_BYTES',

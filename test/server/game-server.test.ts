@@ -4,7 +4,6 @@ import {
   type ItemCounts,
   type LentSaves,
   memorySaves,
-  PLAYER_OPTIONS,
   plainInventory,
 } from '../../src/index.js'
 import { adminAccess } from '../../src/node/access/admin.js'
@@ -92,8 +91,8 @@ t.test('a container of the game, and a limit on counts, apply to moves', async (
   const { session, state } = await mesh.passUntil(server.logIn('ann'))
   t.equal(session.storage('bank', { by: 'bag' }).insert('gold', 5).amount, 5n)
   t.equal((await mesh.passUntil(session.storage('bank', { by: 'belt' }).take('gold', 5))).amount, 2n)
-  t.same(state, { bag: {}, belt: { 'mmo:gold': 2 } })
-  t.same([...server.saves.itemsOf!(state)], [{ item: 'mmo:gold', amount: 2, by: 'belt' }])
+  t.same(state, { bag: { gold: 0 }, belt: { gold: 2 } })
+  t.same([...server.saves.itemsOf!(state)], [{ item: 'gold', amount: 2, by: 'belt' }])
   await t.rejects(server.loadChunk('0,0'), { code: 'CONFIG_INVALID' })
 })
 
@@ -212,7 +211,7 @@ t.test('a game that was assembled by hand shares its saves, and doctor names wha
     from: former.of,
   }
   const hub = await mesh.startServer('hub', { player: counts })
-  const old = await mesh.start('old')
+  const old = await mesh.start('old', { ledger: false })
   await mesh.pass(5_000)
   const advice = async () => {
     const access = adminAccess(hub.node)
@@ -227,14 +226,13 @@ t.test('a game that was assembled by hand shares its saves, and doctor names wha
       old.saves.open({ player: id }, { ...saves.of(id), ...options, ...plainInventory({ [GOLD]: 9 }) }),
     )
   t.same(await advice(), ['ledger', 'control socket'])
-  await logIn(former, 'ann')
-  const beyondPlayerOptions = ['the refusal of missing saves', 'the refusal of foreign stores', 'lent saves']
+  await logIn(former, 'ann', { takeOverAfterMs: undefined, autosaveMs: undefined, onlyMeshStore: false })
   t.same(await advice(), [
     ...['ledger', 'control socket', 'earlier saves', 'take-over', 'autosaves', 'limit on unsaved moves'],
-    ...['the refusal of outdated saves', ...beyondPlayerOptions],
+    ...['the refusal of foreign stores', 'lent saves'],
   ])
-  await logIn(store, 'bob', PLAYER_OPTIONS)
-  t.same(await advice(), ['ledger', 'control socket', ...beyondPlayerOptions])
+  await logIn(store, 'bob')
+  t.same(await advice(), ['ledger', 'control socket', 'lent saves'])
   for (const id of ['ann', 'bob']) t.same((await mesh.passUntil(hub.logIn(id))).state, { [GOLD]: 9 })
 })
 
@@ -331,7 +329,7 @@ t.test('options that would refuse every load are refused at the start', async (t
   const refuses = (options: Parameters<typeof start>[1], message: RegExp) =>
     t.rejects(start('zone', options), { message })
   await refuses(
-    { player: { ...player, session: { takeOverAfterMs: 90_000 } } },
+    { player: { ...player, session: { takeOverAfterMs: 90_000, takeOverSilentAfterMs: 60_000 } } },
     /^player: takeOverSilentAfterMs/,
   )
   await refuses(
