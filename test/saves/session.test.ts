@@ -139,7 +139,10 @@ t.test('bad options are refused by name', async (t) => {
   await t.rejects(login(game, { inventory: undefined as never }), invalid(/inventory is missing/))
   await t.rejects(login(game, { comparesAndSwaps: false }), invalid(/must compare and swap.*\{ from \}/))
   for (const name of ['correct', 'refuseMissing', 'refuseOutdated'])
-    await t.rejects(login(game, { [name]: true }), invalid(new RegExp(name)))
+    await t.rejects(
+      login(game, { [name]: true }),
+      invalid(new RegExp(`${name}; this option no longer exists[^;]*; remove it$`)),
+    )
   await t.rejects(login(game, { timeoutMs: -1 }), invalid(/timeoutMs/))
   await t.rejects(login(game, { accept: true as never }), invalid(/accept/))
   await t.rejects(login(game, { snapshot: (async () => 1) as never }), invalid(/synchronously/))

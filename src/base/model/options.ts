@@ -1,4 +1,9 @@
+import { closestName } from '../util/similar.js'
 import { InvalidArgumentError } from './errors.js'
+import { REMOVED_OPTIONS } from './removed-options.js'
+
+/** A longer list would bury the name that is wrong. */
+const MAX_LISTED_OPTIONS = 8
 
 /** The names of all options of a call. The compiler refuses a list that lacks one or has one too many. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>
@@ -17,8 +22,22 @@ export function requireKnownOptions<Options extends object>(
     throw new InvalidArgumentError(`${call}: an object of options expected`)
   for (const name of Object.keys(given)) {
     if (!Object.hasOwn(known, name))
-      throw new InvalidArgumentError(
-        `${call}: unknown option ${name}; known: ${Object.keys(known).join(', ')}`,
-      )
+      throw new InvalidArgumentError(`${call}: unknown option ${name}; ${adviceOn(name, Object.keys(known))}`)
   }
+}
+
+/** Completes the words "typed:", for an option that is not among `names`. */
+export function describeUnknown(typed: string, names: readonly string[]): string {
+  const advice = adviceOn(typed, names)
+  return REMOVED_OPTIONS.has(typed) ? advice : `there is no such option; ${advice}`
+}
+
+function adviceOn(typed: string, names: readonly string[]): string {
+  const removed = REMOVED_OPTIONS.get(typed)
+  if (removed) return `this option no longer exists, because ${removed}; remove it`
+  const meant = closestName(typed, names)
+  if (meant) return `did you mean ${meant}?`
+  return names.length <= MAX_LISTED_OPTIONS
+    ? `the options are ${names.join(', ')}`
+    : 'see docs/reference/options.md'
 }

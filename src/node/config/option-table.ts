@@ -1,10 +1,6 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
-import { closestName } from '../../base/util/similar.js'
-import { REMOVED_OPTIONS } from './removed-options.js'
-
-/** An error lists at most this many options, since more would bury its cause. */
-const MAX_LISTED_OPTIONS = 8
+import { describeUnknown } from '../../base/model/options.js'
 
 /** The fields common to every row of an option table. */
 interface OptionText {
@@ -124,16 +120,6 @@ function makeSchema(table: Table): v.GenericSchema {
     // Give the result every key, even those whose value is undefined.
     v.transform((output) => Object.fromEntries(names.map((name) => [name, output[name]]))),
   )
-}
-
-export function describeUnknown(typed: string, names: readonly string[]): string {
-  const removed = REMOVED_OPTIONS.get(typed)
-  if (removed) return `this option no longer exists, because ${removed}; remove it`
-  const meant = closestName(typed, names)
-  if (meant) return `there is no such option; did you mean ${meant}?`
-  return names.length <= MAX_LISTED_OPTIONS
-    ? `there is no such option; the options are ${names.join(', ')}`
-    : 'there is no such option; see docs/reference/options.md'
 }
 
 function groupSchema(row: GroupRow): v.GenericSchema {

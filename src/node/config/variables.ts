@@ -1,12 +1,12 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
+import { REMOVED_OPTIONS } from '../../base/model/removed-options.js'
 import { ADDRESS_EXAMPLES, readHostAndPort } from '../../base/util/host-and-port.js'
 import { closestName } from '../../base/util/similar.js'
 import { hasPasswordIn, PASSWORD_VARIABLE } from './backend-settings.js'
 import { BACKEND_URL_EXAMPLES, backendTypeOf } from './backend-types.js'
 import { describeKeys, rowsInFile, schemaInFile } from './config-keys.js'
 import { snakeCase, type Table } from './option-table.js'
-import { REMOVED_OPTIONS } from './removed-options.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
 

@@ -12,7 +12,7 @@ t.test('an option that the call does not know is refused by name', async (t) => 
   requireKnownOptions('read', {}, names)
   requireKnownOptions('read', { level: 'LOCAL', timeoutMs: undefined } as unknown as ReadOptions, names)
   const refused: [unknown, RegExp][] = [
-    [{ levle: 'LOCAL' }, /^read: unknown option levle; known: level, timeoutMs$/],
+    [{ levle: 'LOCAL' }, /^read: unknown option levle; did you mean level\?$/],
     [{ toString: 1 }, /unknown option toString/],
     [undefined, /^read: an object of options expected$/],
     [null, /an object/],

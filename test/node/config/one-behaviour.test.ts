@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
+import { REMOVED_OPTIONS } from '../../../src/base/model/removed-options.js'
 import {
   editConfig,
   FILE_OPTIONS,
@@ -11,7 +12,6 @@ import {
 import { MemoryBackend, optionsFromVariables } from '../../../src/index.js'
 import { checkOptions, type MeshNodeOptions } from '../../../src/node/config/config.js'
 import { NODE_OPTIONS } from '../../../src/node/config/node-options.js'
-import { REMOVED_OPTIONS } from '../../../src/node/config/removed-options.js'
 import { idleVariables, readVariables, variableOf } from '../../../src/node/config/variables.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
