@@ -99,7 +99,6 @@ async function startKeeper(t: Test) {
   t.equal(await inside(t, HOMES[2]!.host, init).exit, 0)
   const keeper = inside(t, HOMES[2]!.host, ['up', ...directory], '', {
     SILO_MESH_KIND: 'keeper',
-    SILO_MESH_NAMESAKE_STAYS_OUT: 'true',
   })
   await keeper.next()
   const invite = await silo(['invite', '--role', 'member', '--uses', '2', '--json', ...directory])
