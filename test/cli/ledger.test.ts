@@ -97,7 +97,7 @@ t.test('ledger: of a running server, followed, and of one that has stopped', asy
   )
   t.match(await silo(['ledger', '--follow', ...here]), { exitCode: 69 })
 
-  const without = await serve(dataDir)
+  const without = await serve(dataDir, { ledger: false })
   t.teardown(without.stop)
   t.match(await silo(['ledger', ...here]), { exitCode: 78, stderr: /keeps no ledger/ })
 })

@@ -53,17 +53,25 @@ t.test('idle rights are divided among the keepers, and a quiet mesh then writes 
   t.same(writesOf(lobby, hub, mine), before, 'nor does a keeper that was cut off move anything')
 })
 
-t.test('a reserve and a busy storage stay until their demand is forgotten', async (t) => {
-  const { mesh, mine } = await network(t)
-  mine.storage('vault').deposit(ORE, 100)
-  mine.storage('vault').tryWithdraw(ORE, 10)
-  for (const item of [ORE, GOLD, 'dirt', 'sand']) mine.storage('shop').deposit(item, 100)
-  for (const item of [GOLD, 'dirt', 'sand']) mine.storage('shop').tryWithdraw(item, 1)
-  await mesh.pass(4_000)
-  t.same([rights(mine), rights(mine, 'shop')], [9, 100])
-  await mesh.pass(35_000)
-  t.same([rights(mine), rights(mine, 'shop')], [0, 0])
-})
+// With beats the sweep comes later, when the demand has decayed a little more.
+for (const [beats, reserve] of [
+  [true, 8],
+  [false, 9],
+] as const)
+  t.test(
+    `a reserve and a busy storage stay until their demand is forgotten, with beats: ${beats}`,
+    async (t) => {
+      const { mesh, mine } = await network(t, { beats })
+      mine.storage('vault').deposit(ORE, 100)
+      mine.storage('vault').tryWithdraw(ORE, 10)
+      for (const item of [ORE, GOLD, 'dirt', 'sand']) mine.storage('shop').deposit(item, 100)
+      for (const item of [GOLD, 'dirt', 'sand']) mine.storage('shop').tryWithdraw(item, 1)
+      await mesh.pass(4_000)
+      t.same([rights(mine), rights(mine, 'shop')], [reserve, 100])
+      await mesh.pass(35_000)
+      t.same([rights(mine), rights(mine, 'shop')], [0, 0])
+    },
+  )
 
 t.test('what an undo may need stays through idleness, a hand-over, a stop and a restart', async (t) => {
   const { mesh, mine } = await network(t)
@@ -78,7 +86,7 @@ t.test('what an undo may need stays through idleness, a hand-over, a stop and a 
   await mesh.pass(15_000)
   t.equal(rights(again), 7)
   again.checkpoints.commit(again.checkpoints.begin(scope).mark)
-  await mesh.pass(4_000)
+  await mesh.pass(6_000)
   t.equal(rights(again), 0)
 })
 

@@ -139,7 +139,7 @@ t.test('without a keeper that keeps a ledger, a server that has left is named', 
     [[], /no other server is a keeper/],
     [['a'], /no keeper keeps a ledger/],
   ] as const) {
-    const { mesh, retired, search, zone } = await historyMesh(t, [...keepers], {})
+    const { mesh, retired, search, zone } = await historyMesh(t, [...keepers], { ledger: false })
     const node = await zone()
     node.storage('vault').deposit(DIAMOND, 1, STEVE)
     await mesh.pass(1_000)

@@ -7,7 +7,7 @@ import type { ProcessDisk } from '../../../src/virtual/disk/process-disk.js'
 import { copyDirectory } from '../changing-mesh.js'
 import { DIAMOND, historyMesh, STEVE } from '../history-mesh.js'
 
-const WITHOUT_LEDGER = { ledger: undefined } as unknown as TestNodeOptions
+const WITHOUT_LEDGER: TestNodeOptions = { ledger: false }
 
 /** The vault has 100 honest diamonds. On `zone`, Steve has deposited 1 that his save has, and then 20 that it lacks. */
 async function unsavedMove(t: Test) {
@@ -39,7 +39,7 @@ async function unsavedMove(t: Test) {
   return { ...history, node, save, undo, outcome }
 }
 
-t.test('a run without the ledger option leaves one gap', async (t) => {
+t.test('a run without a ledger leaves one gap', async (t) => {
   const { mesh, c, search, zone } = await historyMesh(t)
   const first = await zone()
   first.storage('vault').deposit(DIAMOND, 1, STEVE)

@@ -292,7 +292,7 @@ t.test('of two operators at once, one acts and the other is told', async (t) => 
 
 t.test('an absent server is named and left to a repeat, and a minority does nothing', async (t) => {
   const { mesh, a, b, c, start, draft, run, rollBack } = await threeServers(t, (name) =>
-    name === 'c' ? { ledger: undefined as never } : {},
+    name === 'c' ? { ledger: false } : {},
   )
   a.storage('vault').deposit(DIAMOND, 10, STEVE)
   b.storage('hoard').deposit(DIAMOND, 20, STEVE)

@@ -108,14 +108,14 @@ t.test('a logout during a short cut is stored afterwards', async (t) => {
   t.equal(await dirtOf('ann'), 4)
 })
 
-t.test('a save waits for the insertion on another server that its take came from', async (t) => {
+t.test('a save waits for the deposit on another server that its take came from', async (t) => {
   const { keeper, logIn, mesh } = await network(t)
-  const ann = await logIn(await mesh.ready('one', DISPOSABLE), 'ann', { [DIRT]: 64 })
+  const one = await mesh.ready('one', DISPOSABLE)
   const bob = await logIn(await mesh.ready('two', DISPOSABLE), 'bob')
   const { gone } = coreOf(keeper).durableState.partitions
   const { takes } = gone
   gone.takes = (partition, replica, to) => !replica.startsWith('one@') && takes(partition, replica, to)
-  ann.session.storage('vault').insert(DIRT, 64)
+  one.storage('vault').deposit(DIRT, 64)
   await mesh.pass(200)
   t.equal((await mesh.passUntil(bob.session.storage('vault').take(DIRT, 64))).amount, 64n)
   await t.rejects(mesh.passUntil(bob.session.save()), { code: 'NO_LASTING_SERVER' })
@@ -146,10 +146,10 @@ t.test('what could carry items past a save is refused with the remedy', async (t
   t.equal(vault.quantity(DIRT), 60n, 'a move between storages is one write')
   t.throws(() => match.containers.attach({} as never, {} as never), REFUSED)
   await t.rejects(serveGameApi(match, { port: 0 }), REFUSED)
-  const withoutTakeOver = { ...memorySaves().of('ann'), ...plainInventory({}) }
-  await t.rejects(match.saves.open({ player: 'ann' }, withoutTakeOver), {
+  const withoutTakeOver = { ...memorySaves().of('ann'), ...plainInventory({}), takeOverAfterMs: undefined }
+  await t.rejects(mesh.passUntil(match.saves.open({ player: 'ann' }, withoutTakeOver)), {
     ...REFUSED,
-    message: /PLAYER_OPTIONS/,
+    message: /take-over/,
   })
   t.throws(() => match.storage('chest', { world: 'arena' }).deposit(DIRT, 1), REFUSED)
   await t.rejects(match.worlds.add('nether'), REFUSED)

@@ -280,9 +280,7 @@ t.test('a rollback into a storage', async (t) => {
   })
 
   await t.test('only warns of a stopped member that keeps no ledger', async (t) => {
-    const { draft, stop, weekend } = await network(t, ['a'], {
-      ledger: undefined,
-    } as unknown as TestNodeOptions)
+    const { draft, stop, weekend } = await network(t, ['a'], { ledger: false })
     await stop(weekend)
     t.match((await draft(INTO)).doubts, [{ serverId: 'weekend', cause: 'no-ledger' }])
   })

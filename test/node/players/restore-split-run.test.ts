@@ -79,7 +79,7 @@ t.test('a move that only a keeper has, and whose undo is in the next run', async
   const { check, mesh, start, undo } = await moved(t, ['a'])
   mesh.crash('zone')
   await mesh.pass(500)
-  const again = await start('zone', { role: 'member', ledger: undefined as never })
+  const again = await start('zone', { role: 'member', ledger: false })
   const { disk: next } = coreOf(again).environment
   for (const name of await mesh.passUntil(next.list('/data')))
     if (name.startsWith('ledger')) await mesh.passUntil(next.remove(`/data/${name}`))
