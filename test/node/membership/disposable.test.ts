@@ -26,6 +26,9 @@ async function network(t: Test, options = {}) {
   return { dirtOf, keeper, logIn, mesh }
 }
 
+/** A new server with peers admits nobody until it has met them. */
+const WITHOUT_PEERS = { ...MEMBER, peers: [] }
+
 const membersOf = (node: MeshNode) => [...coreOf(node).directory.members().keys()].sort()
 
 t.test('a lost disposable server is retired without an operator, and no other kind is', async (t) => {
@@ -290,7 +293,7 @@ t.test('a server that has never linked logs nobody in', async (t) => {
   const { logIn, mesh } = await network(t)
   const match = await mesh.start('match', DISPOSABLE)
   mesh.cut('match', 'keeper')
-  await t.rejects(logIn(match, 'ann'), { code: 'NO_LASTING_SERVER' })
+  await t.rejects(logIn(match, 'ann'), { code: 'NOT_RUNNING', message: /until it has met its mesh/ })
   mesh.heal()
   await mesh.passUntil(match.ready)
   await t.resolves(logIn(match, 'ann'))
@@ -308,7 +311,7 @@ t.test('a world in which only lasting servers have written holds up no save', as
 t.test('a running server that nobody has heard of keeps its saves as long as a silent one', async (t) => {
   const { keeper, logIn, mesh } = await network(t)
   await mesh.pass(120_000)
-  const unheard = await mesh.start('unheard', MEMBER)
+  const unheard = await mesh.start('unheard', WITHOUT_PEERS)
   mesh.cut('unheard', 'keeper')
   await logIn(unheard, 'ann')
   await t.rejects(logIn(keeper, 'ann'), { code: 'SAVE_OWNER_UNAVAILABLE' })
@@ -333,7 +336,7 @@ t.test('a save waits for a deposit in a world that its server has only recognise
 
 t.test('an unknown server that has just stored a save keeps its other saves too', async (t) => {
   const { keeper, logIn, mesh } = await network(t)
-  const unheard = await mesh.start('unheard', MEMBER)
+  const unheard = await mesh.start('unheard', WITHOUT_PEERS)
   mesh.cut('unheard', 'keeper')
   await logIn(unheard, 'ann')
   const { session } = await logIn(unheard, 'bob', { [DIRT]: 1 })

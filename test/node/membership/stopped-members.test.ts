@@ -37,7 +37,10 @@ async function network(t: Test, keepers = ['a', 'b'], ofWeekend: TestNodeOptions
   /** Leaves the weekend server stopped with a move that the stored save lacks. */
   const strand = async (node: MeshNode) => {
     const session = await mesh.passUntil(
-      node.saves.open({ player: 'steve' }, { ...store.of('steve'), ...plainInventory({ [DIAMOND]: 100 }) }),
+      node.saves.open(
+        { player: 'steve' },
+        { ...store.of('steve'), ...plainInventory({ [DIAMOND]: 100 }), takeOverAfterMs: undefined },
+      ),
     )
     session.storage('bank', STEVE).insert(DIAMOND, 10)
     await mesh.pass(2_000)
@@ -391,5 +394,8 @@ t.test('a report of version 0.6.0 excuses its member from no backup, rollback or
   t.match(await gaps(), [{ server: 'weekend', detail: /is down or cut off/ }])
   t.match((await draft(INTO)).doubts, [{ serverId: 'weekend', cause: 'unreachable' }])
   const { uncovered } = await mesh.passUntil(c.players.planRestore('steve', restoreOptions(to)))
-  t.match(uncovered, [/^server weekend did not answer/])
+  t.match(uncovered, [
+    /^server weekend did not answer/,
+    /^the saves do not show that all deals since have lines/,
+  ])
 })
