@@ -148,7 +148,10 @@ export class FairVisit {
     if (kind < 0.3) await Promise.all([this.buyRank(session), random.chance(0.3) && session.save()])
     else if (kind < 0.6) {
       const [offer] = node.storage(STALL).items()
-      if (offer) await stall.take(offer.item, 1, { timeoutMs: 500 })
+      if (!offer) return
+      if (this.run.options.backedOnly || random.chance(0.5))
+        await stall.take(offer.item, 1, { timeoutMs: 500 })
+      else this.snatch(node, session, offer.item)
     } else if (held && kind < 0.8) {
       const worn = held.replace(/wear:(\d+)/, (_, wear) => `wear:${Number(wear) + 1}`)
       items[worn] = (items[worn] ?? 0) + items[held]!
@@ -157,6 +160,12 @@ export class FairVisit {
       stall.insert(held, 1)
       if (this.player.row.isApart) this.crashSoon()
     }
+  }
+
+  /** Only a provisional withdrawal gets at a sword whose insertion is not saved, and so can leave somebody owing it. */
+  private snatch(node: MeshNode, { scope }: SaveSession, item: string): void {
+    node.storage(STALL).withdrawNow(item, 1, { scope })
+    this.items[item] = (this.items[item] ?? 0) + 1
   }
 
   /** Another player has the time to take a sword whose insertion cannot be saved. */

@@ -154,16 +154,20 @@ export class Mall {
     const { random, run } = this
     if (run.over || run.nowUs > this.untilUs) return
     run.cluster.after((2_000 / TAKES_PER_SECOND) * random.uniform(), () => this.takeSome())
-    const { item, taken, world } = random.pick(this.buyers)
-    const server = random.pick(run.cluster.servers)
+    const buyer = random.pick(this.buyers)
+    const { item, taken, world } = buyer
+    // Only a provisional withdrawal gets at a deposit that is not saved yet.
+    const beside = random.chance(0.5) ? this.serverOf(buyer) : undefined
+    const server = beside ?? random.pick(run.cluster.servers)
     if (this.closed.has(server) || !run.hosts(server.number, { storage: SHOP, world })) return
     attempt(run, server, `take ${item}`, async (node) => {
       const shop = node.storage(SHOP, world === undefined ? {} : { world })
-      const withdrawal = shop.takeHeld(item, 1_000, {})
+      const all = shop.quantity(item)
+      const withdrawal = beside && all > 0n ? shop.withdrawNow(item, all) : shop.takeHeld(item, 1_000, {})
       // A crash may lose the withdrawal until it is durable.
       taken.most += withdrawal.amount
       await withdrawal.durable
-      taken.least += withdrawal.amount
+      if ((await withdrawal.settled) === 'confirmed') taken.least += withdrawal.amount
     })
   }
 }
