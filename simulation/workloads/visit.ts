@@ -6,6 +6,7 @@ import {
   SaveUnverifiableError,
 } from '../../src/base/model/errors.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import type { WithdrawalCase } from '../../src/items/withdrawals/withdrawal.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { takeOverFactsOf } from '../../src/saves/core/save-envelope.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../src/saves/save-options.js'
@@ -59,6 +60,7 @@ const OPEN_TIMEOUT_MS = 3_000
 const WITHDRAW_TIMEOUT_MS = 1_000
 /** The remaining steps move one side by hand, and bring about compensations. */
 const TWO_SIDED_SHARE = 0.7
+const COMPENSATION_CRASH_SHARE = 0.4
 const NO_TAKE_OVER_SHARE = 0.1
 /** The share of take-overs after which the new server loses its power, and of long stalls in which the writer crashes. */
 const POWER_CUT_SHARE = 0.15
@@ -151,6 +153,7 @@ export class Visit implements Stay {
           this.isSettled = true
         })
         if (this.session.awaitedServers.length > 0) this.run.checked('U4')
+        this.crashAfterCompensations(node, this.session)
         this.play(node, this.session, untilUs)
         opened()
       }),
@@ -376,6 +379,16 @@ export class Visit implements Stay {
         this.inventory.items += amount
       })
     }
+  }
+
+  /** The session takes the items back at once, and a crash before its next save must not return them. */
+  private crashAfterCompensations(node: MeshNode, { signal }: SaveSession): void {
+    const strike = ({ by }: WithdrawalCase) => {
+      if (by === this.player && this.random.chance(COMPENSATION_CRASH_SHARE))
+        this.strikeSoon(() => this.server.kill())
+    }
+    node.on('compensated', strike)
+    signal.addEventListener('abort', () => node.off('compensated', strike))
   }
 
   private watch(what: string, action: () => Promise<unknown>): void {
