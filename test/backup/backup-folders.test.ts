@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import t from 'tap'
 import { serveAdmin } from '../../src/admin.js'
-import { folderSaves, memorySaves, plainInventory } from '../../src/index.js'
+import { folderSaves, type ItemCounts, memorySaves, plainInventory } from '../../src/index.js'
 import { silo } from '../cli/harness.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { gemsOn, smallGame } from './backup-game.js'
@@ -55,7 +55,11 @@ t.test('several places are restored in their order, and wrong ones change nothin
   })
   rmSync(backup, { recursive: true })
   writeFileSync(join(chunks.flag, 'chunk'), 'hopper')
-  t.match(JSON.parse((await create([...flags(players.flag, chunks.flag, players.flag), '--json'])).stdout), {
+  t.match(await create(flags(players.flag, chunks.flag, players.flag)), {
+    exitCode: 64,
+    stderr: /--saves names .* twice/,
+  })
+  t.match(JSON.parse((await create([...flags(players.flag, chunks.flag), '--json'])).stdout), {
     version: 2,
     saves: {
       consistent: true,
@@ -118,7 +122,13 @@ t.test('a backup needs every store that the mesh knows, and none that a restore 
   const [players, worlds] = [inFolder(mesh), inFolder(mesh, 'worlds')]
   const { backup, create, dataDir, node, rehearse } = await smallGame(mesh, players.stores)
   const chunks = folderSaves(join(worlds.flag, 'nether'))
-  const ownStore = memorySaves().of('end')
+  const inMemory = memorySaves().of('end')
+  // Without the context of its read, the store does not say what it is.
+  const ownStore = {
+    comparesAndSwaps: true,
+    read: () => inMemory.read<ItemCounts>(),
+    write: inMemory.write,
+  } as const
   for (const [world, store] of [
     ['nether/0', chunks.of('0')],
     ['end', ownStore],

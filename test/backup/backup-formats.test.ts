@@ -25,7 +25,9 @@ const MISSING = { folder: false, postgres: withoutPostgres, mariadb: withoutMari
 
 async function gemsOf(node: MeshNode, player: string, { stores }: Place): Promise<number | undefined> {
   const items: Record<string, number> = {}
-  await (await node.saves.open({ player }, { ...stores.of(player), ...plainInventory(items) })).close()
+  // One fixture has its players in three stores.
+  const options = { ...stores.of(player), ...plainInventory(items), onlyMeshStore: false }
+  await (await node.saves.open({ player }, options)).close()
   return items[GEM]
 }
 

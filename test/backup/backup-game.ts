@@ -38,7 +38,7 @@ export async function smallGame(mesh: LoopbackMesh, stores: SaveStores, given = 
 export async function gemsOn(node: MeshNode, stores: SaveStores): Promise<number> {
   await node.ready
   const items: Items = {}
-  const options = { ...stores.of('ann'), ...plainInventory(items) }
+  const options = { ...stores.of('ann'), ...plainInventory(items), takeOverAfterMs: undefined }
   await (await node.saves.open({ player: 'ann' }, options)).close()
   return (items[GEM] ?? 0) + Number(node.storage('vault').quantity(GEM))
 }

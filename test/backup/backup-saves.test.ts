@@ -85,10 +85,11 @@ for (const [name, skip, open] of PLACES)
         stderr: /is not empty, as it holds/,
       })
       const restored = await restore([...wholeMesh, copy.flag])
+      // A folder's second file names the mesh that it belongs to.
       t.match(restored, {
         exitCode: 0,
         stderr:
-          /holds 1 (row|file) of saves, exactly as.*Next:\n {2}stop all former servers[^\n]*\n {2}point every game[^\n]*\n {2}start the game as[^\n]*\n {2}start the other servers as before/s,
+          /holds (1 row|2 files) of saves, exactly as.*Next:\n {2}stop all former servers[^\n]*\n {2}point every game[^\n]*\n {2}start the game as[^\n]*\n {2}start the other servers as before/s,
       })
       t.notMatch(restored.stderr, /accept/)
       const { logger, warnings } = warningsOf()
