@@ -20,7 +20,7 @@ interface Samples {
 }
 
 /**
- * Ticks of 500 deposits and 500 withdrawals from the Java client, with a scope and the ledger, from the first call until the
+ * Ticks of 500 deposits and 500 withdrawals from the Java client, with the ledger, from the first call until the
  * last result is durable and delivered. Redis gets the same tick as one pipeline, with `appendfsync always`.
  */
 export const gameApi: Benchmark = {

@@ -144,7 +144,6 @@ export class ClaimingVisit implements AttendedSession {
     const { held, holder: _holder, isClaim: _isClaim, replaced: _replaced, ...stamp } = row
     const options = {
       claimed: true,
-      refuseOutdated: true,
       ...(travellersWithhold(this.run) && { withholdUnsaved: true }),
       takeOverAfterMs: this.random.pick([50, 500]),
       timeoutMs: 1_000,

@@ -77,7 +77,6 @@ export class LentStore {
     const options = {
       claimed: true,
       ifStranded: true,
-      refuseOutdated: true,
       timeoutMs: 1_000,
       ...(claimed.carried.length > 0 && { takeOverAfterMs: 60_000 }),
     }

@@ -101,7 +101,6 @@ export class EarlyLoans {
     for (let index = first; index < this.operations.length; index++) {
       const entry = this.operations[index] as { readonly op: string } | null
       const operation = OPERATIONS.get(entry?.op as string)
-      if (operation?.kind === 'repeatable' && operation.endsWrites) break
       if (operation?.kind !== 'write') continue
       unlessRefused(() => {
         const input = check(operation.schema, entry)

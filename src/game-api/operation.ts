@@ -43,8 +43,6 @@ interface Description<In extends Fields, Out extends Fields> {
 
 /** An operation that is safe to repeat. It is never journalled, and runs again in a repeated request. */
 interface Repeatable<In extends Fields, Out extends Fields> extends Description<In, Out> {
-  /** Set if repeating it would undo later writes, which therefore may not follow it in the same request. */
-  readonly endsWrites?: true
   run(input: Input<In>, services: Services): Output<Out> | Promise<Output<Out>>
 }
 

@@ -1,5 +1,4 @@
 import type { Operation } from './operation.js'
-import { checkpointOperations } from './operations/checkpoints.js'
 import { containerOperations } from './operations/containers.js'
 import { ledgerOperations } from './operations/ledger.js'
 import { providerOperations } from './operations/provider.js'
@@ -13,7 +12,6 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...storageOperations,
     ...saveOperations,
-    ...checkpointOperations,
     ...providerOperations,
     ...structureOperations,
     ...registryOperations,

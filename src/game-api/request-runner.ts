@@ -134,7 +134,6 @@ class Attempt {
   /** The partitions that one request has written, until it is answered. */
   private readonly written = new Set<Partition>()
   private answerLength = 0
-  private mayWrite = true
   /** The timeouts of a request's borrowing run together, so that a split stalls a client once and not for each take. */
   private borrowedMs = 0
 
@@ -197,16 +196,11 @@ class Attempt {
     if (this.answerLength > MAX_ANSWER_LENGTH)
       throw new Refusal('TOO_LARGE', 'the answer is full; send this operation in another request')
     if (operation.kind === 'repeatable') {
-      if (operation.endsWrites) this.mayWrite = false
       const output = operation.run(fieldsOf(input), services)
       if (output instanceof Promise) this.earlyLoans.outdatePlan()
       return output instanceof Promise ? output.then(JSON.stringify) : JSON.stringify(output)
     }
     if (!journal) throw new InvalidArgumentError('a request that writes needs a client and a sequence')
-    if (!this.mayWrite)
-      throw new InvalidArgumentError(
-        'a write cannot follow checkpoints.reconcile; send it in the next request',
-      )
     if (operation.kind === 'marking') return this.mark(index, operation, input, journal)
     if (operation.kind === 'strong') return this.changeStrongly(index, operation, input, journal)
     if (operation.borrows) return this.borrowAndWrite(index, operation, input, journal)

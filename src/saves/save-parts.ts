@@ -83,11 +83,10 @@ export interface SaveParts extends CheckpointParts {
    * logins have to wait.
    */
   readonly mayReportStand: () => boolean
-  /**
-   * Waits until a server with a new data directory has met its mesh, and returns undefined on any other.
-   * @throws NotRunningError, AbortedError
-   */
-  readonly awaitFirstLink: (signal: AbortSignal) => Promise<void> | undefined
+  /** False while a server with a new data directory has yet to meet its mesh, and so must admit nobody. */
+  readonly hasMetMesh: () => boolean
+  /** Waits for that. @throws NotRunningError, AbortedError */
+  readonly awaitFirstLink: (signal: AbortSignal) => Promise<void>
   /** Whether loads wait for the Raft group, as they do while `mayReportStand`, and briefly after every restart. */
   readonly awaitsStrongStore: () => boolean
   /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */

@@ -82,13 +82,7 @@ const ROWS: readonly Row[] = [
     THROUGH_CALL,
     ['compensation list'],
   ],
-  [
-    'set marks by hand',
-    ['node.checkpoints'],
-    ['checkpoints.begin', 'checkpoints.commit', 'checkpoints.reconcile'],
-    'its sessions set them',
-    NO_INVENTORY,
-  ],
+  ['set marks by hand', ['node.checkpoints'], 'its sessions set them', 'its sessions set them', NO_INVENTORY],
   [
     'fetch rights early',
     ['vault.requestRights'],

@@ -429,20 +429,10 @@ t.test('counters, state, locks and checkpoints', async (t) => {
     holder: 'h',
   }))
   t.match(await run(...locks), [{ fencingToken: /^\d+$/ }, { error: undefined }, { held: true }])
-  const scope = { world: 'overworld' }
-  const [{ mark }] = await run(
-    { op: 'checkpoints.begin', scope },
-    { op: 'deposit', storage: 'saved', item: 'a', amount: 2, scope },
-  )
-  t.same(
-    await run(
-      { op: 'checkpoints.commit', mark },
-      { op: 'withdrawals.compensations' },
-      { op: 'withdrawals.acknowledge', id: 'none' },
-      { op: 'checkpoints.reconcile', scope, mark },
-    ),
-    [{}, { entries: [] }, { acknowledged: false }, { operations: 1, undone: 1, corrections: [] }],
-  )
+  t.same(await run({ op: 'withdrawals.compensations' }, { op: 'withdrawals.acknowledge', id: 'none' }), [
+    { entries: [] },
+    { acknowledged: false },
+  ])
 })
 
 t.test('events come by long poll, and as a stream that resumes at its last id', async (t) => {

@@ -141,16 +141,16 @@ t.test('during a split the takes of one request share their timeout', async (t) 
 
 t.test('a node that loses power at any moment of a request applies each operation once', async (t) => {
   const scope = { world: 'overworld' }
-  const operations = [
+  const operationsOf = (session: string, position: number) => [
     move('withdraw', 'gold', 5),
-    move('deposit', 'gold', 5, { scope }),
-    move('deposit', 'quartz', 7, { world: 'nether', scope }),
-    { op: 'checkpoints.begin', scope },
-    move('deposit', 'quartz', 11, { world: 'nether', scope }),
-    move('take', 'coal', 30, { scope }),
+    move('deposit', 'gold', 5, { session }),
+    move('deposit', 'quartz', 7, { world: 'nether', session }),
+    { op: 'saves.confirm', session, position },
+    move('deposit', 'quartz', 11, { world: 'nether', session }),
+    move('take', 'coal', 30, { session }),
     { op: 'counters.add', key: 'sales', delta: 1 },
     { op: 'strongCounters.add', key: 'tickets', delta: 1 },
-    move('deposit', 'gold', 13, { scope }),
+    move('deposit', 'gold', 13, { session }),
   ]
   const progress = new Set<string>()
   const strongOutcomes = new Set<string>()
@@ -161,11 +161,12 @@ t.test('a node that loses power at any moment of a request applies each operatio
     await mesh.pass(5_000)
     await mesh.passUntil(a.storage('vault').deposit('coal', 100).reached('STRONG'))
     await mesh.passUntil(b.provider.incrementCounter('tickets', 0, { level: 'STRONG', timeoutMs: 30_000 }))
-    await gameOf(mesh, b).send(request(1, { op: 'checkpoints.begin', scope }))
+    const [{ mark, position }] = await gameOf(mesh, b).send(request(1, { op: 'saves.open', scope }))
+    await gameOf(mesh, b).send(request(2, { op: 'saves.confirm', session: mark, position }))
     // While a group commit is in flight, a record that is appended directly overtakes the writes before it.
     b.storage('other').deposit('dirt', 1)
     await mesh.pass(0.05)
-    const second = request(2, ...operations)
+    const second = request(3, ...operationsOf(mark, position))
     void gameOf(mesh, b)
       .begin(second)
       .then(() => (isAnswered = true))
@@ -186,12 +187,13 @@ t.test('a node that loses power at any moment of a request applies each operatio
     const tickets = await mesh.passUntil(b.provider.incrementCounter('tickets', 0, { level: 'STRONG' }))
     const strong = results[7].error?.code ?? results[7].value
     strongOutcomes.add(strong)
-    const found = [results[0].error?.code, results[5], results[6], content()]
-    t.same(found, ['INSUFFICIENT_QUANTITY', { amount: '30' }, { value: '1' }, '18,18,70'], `${crashAtMs} ms`)
+    const found = [results[0].error?.code, results[5].amount, results[6], content()]
+    t.same(found, ['INSUFFICIENT_QUANTITY', '30', { value: '1' }, '18,18,70'], `${crashAtMs} ms`)
     if (tickets !== 1n && !(tickets === 0n && strong === 'OUTCOME_UNKNOWN'))
       t.fail(`${tickets} tickets, ${strong}`)
-    // The mark has to lie exactly between the operations before it and those after it.
-    await send(request(3, { op: 'checkpoints.reconcile', scope, mark: results[3].mark }))
+    // A position has to lie exactly between the operations before it and those after it.
+    const load = { op: 'saves.open', scope, mark, position: results[2].position }
+    for (let sequence = 4; (await send(request(sequence, load)))[0].pending; sequence++) await mesh.pass(100)
     if (content() !== '5,7,100') t.fail(`after the undo: ${content()}`)
   }
   t.ok(progress.size >= 4, `crashes found these states: ${[...progress].join(' ')}`)
@@ -239,30 +241,6 @@ t.test('a client that was forgotten is told so, before and after a restart', asy
   const after = gameOf(mesh, await mesh.start('a'))
   await t.rejects(after.send(request(2)), { code: 'SEQUENCE_GAP' })
   t.equal(await after.runner.lastSequence('c0'), 1)
-})
-
-t.test('a repeated reconciliation cannot undo writes of its own request', async (t) => {
-  await using mesh = new TestMesh()
-  const node = await mesh.start('a')
-  const { send } = gameOf(mesh, node)
-  const scope = { player: 'steve' }
-  const [{ mark }] = await send(
-    request(1, { op: 'checkpoints.begin', scope }, move('deposit', 'coal', 9, { scope, by: 'hand' })),
-  )
-  node.storage('vault').tryWithdraw('coal', 4)
-  const loading = request(
-    2,
-    { op: 'checkpoints.reconcile', scope, mark },
-    move('deposit', 'coal', 1, { scope }),
-  )
-  const correction = { by: 'hand', item: { id: 'minecraft:coal' }, amount: '-4' }
-  for (const attempt of ['first', 'repeat'])
-    t.match(
-      await send(loading),
-      [{ corrections: [correction] }, { error: { message: /cannot follow/ } }],
-      attempt,
-    )
-  t.equal(node.storage('vault').quantity('coal'), 0n)
 })
 
 t.test('a compensation is listed until it is acknowledged, and that answer is repeated', async (t) => {

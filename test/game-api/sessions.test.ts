@@ -264,10 +264,31 @@ t.test('a confirmed save makes older ones unverifiable', async (t) => {
   t.same([node.saves.unreconciled(), gems(node)], [[], 3n])
 })
 
+t.test('a store without the save of a player who has unsaved moves here is refused', async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA } = await twoServers(mesh)
+  await atA.insert(await atA.logIn({ claimed: true }), 3)
+  t.match(await atA.load({ claimed: true }), { error: { code: 'SAVE_DAMAGED', message: /saves settle/ } })
+  t.same([a.saves.unreconciled().length, gems(a)], [1, 3n])
+})
+
+t.test('a server with a new data directory opens no save before it has met its mesh', async (t) => {
+  await using mesh = new TestMesh()
+  await mesh.start('a')
+  const b = await mesh.start('b')
+  mesh.cut('a', 'b')
+  const atB = playerAt(mesh, b)
+  await mesh.pass(20_000)
+  t.same(await atB.call({ op: 'saves.open', scope }), { pending: true })
+  mesh.heal()
+  await mesh.passUntil(b.ready)
+  t.type((await atB.logIn()).mark, 'string')
+})
+
 t.test('a save with a manual checkpoint opens on its own server', async (t) => {
   await using mesh = new TestMesh()
   const { a, atA, atB } = await twoServers(mesh)
-  const { mark } = await atA.call({ op: 'checkpoints.begin', scope })
+  const { mark } = a.checkpoints.begin(scope)
   await atA.call(move('deposit', 'gem', 7, { scope }))
   t.match(await atB.load({ mark }), { error: { code: 'SAVE_UNVERIFIABLE' } })
   await atA.insert(await atA.load({ mark }), 2)
@@ -350,18 +371,20 @@ t.test('the owner of a closed save learns that another server has replaced it', 
   const refusal = { error: { code: 'SAVE_UNVERIFIABLE' } }
   t.match(await atC.load(complete), refusal, 'a copy from just before the close opens nowhere')
   t.match(await atA.load(complete), refusal)
+  t.match(await atA.load(closed), refusal)
   t.match(await atA.load({ ...closed, refuseOutdated: true }), refusal)
-  t.match(await atA.load(closed), { outdated: true })
+  t.match(await atA.load({ ...closed, refuseOutdated: false }), { error: { code: 'INVALID_ARGUMENT' } })
+  t.match(await atA.load({ ...closed, accept: true }), { outdated: true })
 })
 
-t.test('an outdated closed save is refused, or reported with its unconfirmed moves undone', async (t) => {
+t.test('an outdated closed save is refused, or accepted with its unconfirmed moves undone', async (t) => {
   await using mesh = new TestMesh()
   const { a, atA } = await twoServers(mesh)
   const old = { ...(await atA.logIn()), closed: true }
   await atA.insert(await atA.logIn(old), 64)
-  t.match(await atA.load({ ...old, refuseOutdated: true }), { error: { code: 'SAVE_UNVERIFIABLE' } })
+  t.match(await atA.load(old), { error: { code: 'SAVE_UNVERIFIABLE' } })
   t.equal(gems(a), 64n)
-  t.match(await atA.load(old), { outdated: true, ready: false })
+  t.match(await atA.load({ ...old, accept: true }), { outdated: true, ready: false })
   t.equal(gems(a), 0n)
 })
 
@@ -389,7 +412,7 @@ for (const [style, options, isAtHome] of [
     await t.resolves(next.insert(await next.logIn(saved), 1))
   })
 
-const claimed = { claimed: true, takeOverAfterMs: 500, refuseOutdated: true }
+const claimed = { claimed: true, takeOverAfterMs: 500 }
 const holder = { client: 'game', instance: 'first' }
 
 /** A game at a has the save open, and logins at b recall it. */

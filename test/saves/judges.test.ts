@@ -117,12 +117,12 @@ t.test('chooseOpenAction: how a node opens the save of a game in another process
     [{ mark: { ...open.checkpoint, kind: 'manual' } }, 'resume-manual'],
     [{ mark: open }, 'reconcile'],
     [{ carriesMarks: true }, 'reconcile'],
-    [{ isOutdated: true }, 'load-closed'],
-    [{ isOutdated: true, refuseOutdated: true }, 'refuse-outdated'],
+    [{ isOutdated: true, accept: true }, 'load-closed'],
+    [{ isOutdated: true }, 'refuse-outdated'],
     [{ isOutdated: true, mark: open }, 'refuse-outdated'],
     [{ isOutdated: true, mark: open, accept: true }, 'reconcile'],
-    [{ isOutdated: true, equivalent: open }, 'reconcile-equivalent'],
-    [{ isOutdated: true, equivalent: open, claimed: true }, 'load-closed'],
+    [{ isOutdated: true, equivalent: open, accept: true }, 'reconcile-equivalent'],
+    [{ isOutdated: true, equivalent: open, accept: true, claimed: true }, 'load-closed'],
   ]
   t.strictSame(
     rows.map(([facts]) => chooseOpenAction({ ...plain, ...facts }).to),

@@ -18,7 +18,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import silomesh.Item;
-import silomesh.Scope;
 import silomesh.SiloMeshClient;
 import silomesh.Storage;
 import silomesh.TickExecutor;
@@ -31,9 +30,7 @@ public final class Ticks {
     private static final int MACHINES = 500;
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final int WARM_UP_TICKS = 100;
-    private static final int TICKS_BETWEEN_SAVES = 100;
     private static final Duration PATIENCE = Duration.ofMinutes(1);
-    private static final Scope WORLD = Scope.world("overworld");
     private static final String WITHDRAW_IF_ENOUGH = """
             if tonumber(redis.call('HGET', KEYS[1], ARGV[1]) or '0') < tonumber(ARGV[2]) then return 0 end
             redis.call('HINCRBY', KEYS[1], ARGV[1], -tonumber(ARGV[2]))
@@ -50,7 +47,7 @@ public final class Ticks {
 
     private Ticks(URI url, Path tokenFile) {
         mesh = new SiloMeshClient(url, tokenFile, "bench", executor);
-        vault = mesh.storage("vault").in(WORLD);
+        vault = mesh.storage("vault");
     }
 
     /** The arguments are the node's URL, its token file, the number of ticks, and the port of Redis or 0. */
@@ -70,7 +67,7 @@ public final class Ticks {
                 samples.clear();
             }
             long startNanos = System.nanoTime();
-            meshTick(tick % TICKS_BETWEEN_SAVES == 0);
+            meshTick();
             // Each system starts after a pause, as in a game, and not on a core that the other has just warmed.
             if (redis != null) {
                 TimeUnit.NANOSECONDS.sleep(startNanos + TICK_NANOS / 2 - System.nanoTime());
@@ -88,12 +85,8 @@ public final class Ticks {
                 .collect(Collectors.joining(",", "{", "}")));
     }
 
-    private void meshTick(boolean saves) throws Exception {
+    private void meshTick() throws Exception {
         long startNanos = System.nanoTime();
-        if (saves) {
-            mesh.call("checkpoints.begin", Map.of("scope", WORLD))
-                    .thenAccept(mark -> mesh.call("checkpoints.commit", mark));
-        }
         CompletableFuture<Void> last = null;
         for (Item item : items) {
             vault.deposit(item, 3).thenAccept(amount -> moved += amount);

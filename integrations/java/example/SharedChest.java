@@ -38,7 +38,6 @@ public final class SharedChest implements Inventory {
     public SharedChest(SiloMeshClient mesh, String id, Player player) {
         this.player = player;
         session = InventorySession.builder(mesh, Scope.player(id))
-                .refuseOutdated()
                 .requireThread(player::isOnGameThread)
                 .open(player.stamp, this);
         vault = session.storage("vault");

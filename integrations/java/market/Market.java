@@ -91,8 +91,6 @@ public final class Market {
 
     private void logIn(String name) {
         InventorySession session = InventorySession.builder(mesh, Scope.player(name))
-                .playerOptions()
-                .withholdUnsaved()
                 .load(store, new Trader());
         Stall stall = new Stall(mesh, name, session);
         session.ready().whenComplete((ready, failure) -> {

@@ -18,16 +18,12 @@ local sequence
 local is_fenced = false
 local is_sending = false
 local trouble
--- A node before 0.10.0 refuses a take that names its machine.
-local knows_machines = true
 
 local function report(problem)
 	if problem ~= trouble then
 		minetest.log(problem and "warning" or "action", "[silo_mesh] " .. (problem or "the node answers again"))
 	end
 	trouble = problem
-	-- The node may come back upgraded.
-	knows_machines = knows_machines or problem ~= nil
 end
 
 -- Calls back with the answer, with nil and the error if the node has refused, or with nothing if the
@@ -65,11 +61,7 @@ end
 local function finish(calls, results, failure)
 	is_sending = false
 	for index, call in ipairs(calls) do
-		local result = results and results[index] or { error = failure }
-		if result.error and result.error.message == "machine: there is no such field" then
-			knows_machines = false
-		end
-		call.callback(result)
+		call.callback(results and results[index] or { error = failure })
 	end
 end
 
@@ -151,10 +143,6 @@ end
 
 function client.is_answering()
 	return server_id ~= nil and trouble == nil and not is_fenced
-end
-
-function client.knows_machines()
-	return knows_machines
 end
 
 function client.server_id()

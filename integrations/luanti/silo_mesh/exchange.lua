@@ -183,7 +183,7 @@ local function start_exchange(state, meta)
 	if refill and not state.wishes[1] and inventory:is_empty("out") and items.is_native(refill) then
 		state.wishes[1] = take_of(refill, machine)
 		-- Each block has its own session, within which this name is unique even if the block is moved.
-		state.wishes[1].machine = client.knows_machines() and "refill" or nil
+		state.wishes[1].machine = "refill"
 	end
 	for slot, stack in ipairs(inventory:get_list("main")) do
 		local item = items.from_stack(stack)

@@ -102,7 +102,10 @@ export const saveOperations = {
         ),
       ),
       refuseOutdated: v.exactOptional(
-        described(v.boolean(), 'Refuses a save that the node knows to be an older copy.'),
+        described(
+          v.literal(true),
+          'A save that the node knows to be an older copy is always refused, unless it is accepted.',
+        ),
       ),
       accept: v.exactOptional(
         described(
@@ -128,10 +131,10 @@ export const saveOperations = {
       ),
       takenOver: v.optional(v.literal(true)),
       outdated: v.optional(
-        described(v.literal(true), 'The save is an older copy, so items may be doubled or lost.'),
+        described(v.literal(true), 'The accepted save is an older copy, so items may be doubled or lost.'),
       ),
     },
-    run({ carried, closed, mark, position, scope, ...options }, { node }, request) {
+    run({ carried, closed, mark, position, refuseOutdated: _, scope, ...options }, { node }, request) {
       const save = mark === undefined ? undefined : { mark, position, closed, carried }
       const session = node.saves.remote.open(scope, save, { ...options, request })
       if (!session) return { pending: true as const }

@@ -146,8 +146,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
     mayReportStand: () => core.standingReport.mayStand,
-    awaitFirstLink: (signal) =>
-      core.start.hasNeverLoaded && !core.readiness.reached ? awaitFirstLink(core, signal) : undefined,
+    hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
+    awaitFirstLink: (signal) => awaitFirstLink(core, signal),
     awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
     hasRetiredPast: async (server, limit) =>
       (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),

@@ -55,7 +55,6 @@ export interface OpenRequestFacts {
   readonly equivalent: SaveMark | undefined
   readonly accept?: boolean | undefined
   readonly claimed?: boolean | undefined
-  readonly refuseOutdated?: boolean | undefined
 }
 
 export type OpenAction =
@@ -70,8 +69,7 @@ export function chooseOpenAction(facts: OpenRequestFacts): OpenAction {
   if (facts.isReconciling) return { to: 'wait' }
   if (mark === undefined) return { to: 'first-login' }
   if (mark.kind === 'manual') return { to: 'resume-manual', mark }
-  if (isOutdated && (facts.refuseOutdated || !mark.isClean) && !facts.accept)
-    return { to: 'refuse-outdated', mark }
+  if (isOutdated && !facts.accept) return { to: 'refuse-outdated', mark }
   // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
   if (isOutdated && equivalent && !facts.claimed) return { to: 'reconcile-equivalent', mark, equivalent }
   return { to: mark.isClean && !facts.carriesMarks ? 'load-closed' : 'reconcile', mark }

@@ -90,9 +90,8 @@ export class SaveLoader {
     private readonly channel: HandoverChannel,
     private readonly scope: string,
     private readonly game: LoadingGame,
-    private readonly options: Partial<Pick<CheckedSaveOptions, 'acceptsRetired' | 'refusesPlayed'>> & {
-      readonly refuseOutdated?: boolean | undefined
-    } & Pick<
+    private readonly options: Partial<Pick<CheckedSaveOptions, 'acceptsRetired' | 'refusesPlayed'>> &
+      Pick<
         CheckedSaveOptions,
         | 'accept'
         | 'acceptUpToVersion'
@@ -318,12 +317,11 @@ export class SaveLoader {
    * @throws SaveOwnerRetiredError, SaveUnverifiableError
    */
   private requireLoadable(handover: FinishedHandover, needsNoDecision: boolean): void {
-    const { accept, refuseOutdated } = this.options
+    const { accept } = this.options
     const { mark } = handover
     if (handover.state === 'reconciled') return
     if (needsNoDecision) {
-      if (isOfOutdatedSave(handover) && refuseOutdated && !isAcceptedBy(accept, mark))
-        this.parts.outdated.refuse(mark)
+      if (isOfOutdatedSave(handover) && !isAcceptedBy(accept, mark)) this.parts.outdated.refuse(mark)
       return
     }
     const facts = this.factsOf(mark)

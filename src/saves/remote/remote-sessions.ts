@@ -40,6 +40,7 @@ import { wrapState } from '../core/save-envelope.js'
 import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import { nextState, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
+import { requireNoOpenMoves } from '../handover/missing-save.js'
 import { SaveLoader } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
 import { reportSurplus } from '../inventory/outflow.js'
@@ -67,7 +68,6 @@ const DEPARTURE_POLL_MS = 50
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
   readonly accept?: boolean | undefined
-  readonly refuseOutdated?: boolean | undefined
   /** The game's store compares a revision, which the game has just replaced, so no earlier session can write the save. */
   readonly claimed?: boolean | undefined
   /** How long the owner of a claimed save may be silent before its mark is carried instead. */
@@ -291,8 +291,11 @@ export class RemoteSessions {
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()
     else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
-    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore()) return undefined
+    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore() || !this.parts.hasMetMesh())
+      return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
+    // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
+    if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)
     const { outdated } = this.parts
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
     const facts: OpenRequestFacts = {

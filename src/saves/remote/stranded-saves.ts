@@ -212,7 +212,7 @@ export class StrandedSaves {
       'A save that the engine writes is reconciled only when its player logs in or its chunk is loaded'
     return lenders.length > 0
       ? `The store that the game has lent lacks them. ${ofEngine}`
-      : `${ofEngine}. A Java game with a store reconciles its saves by itself while it runs, if it calls lendStore`
+      : `${ofEngine}. A Java game with a store reconciles its saves by itself while it runs, after its first login or lendStore`
   }
 
   /**

@@ -77,8 +77,7 @@ export class Logins {
     const { lendingEnds, stopping } = stop.signals
     const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
-      const firstLink = this.parts.awaitFirstLink(signal)
-      if (firstLink) await firstLink
+      if (!this.parts.hasMetMesh()) await this.parts.awaitFirstLink(signal)
       if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
       return await this.openInTurn(key, { ...checked, signal })
     } catch (error) {

@@ -1,8 +1,6 @@
-import { flagOfScope } from '../../base/model/advised-commands.js'
 import {
   InvalidArgumentError,
   NotFoundError,
-  SaveDamagedError,
   SaveInUseError,
   SaveTooNewError,
 } from '../../base/model/errors.js'
@@ -15,6 +13,7 @@ import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
+import { requireNoOpenMoves } from '../handover/missing-save.js'
 import { type LoadedSave, requireNotAborted, SaveLoader } from '../handover/save-loader.js'
 import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions, SaveApplyContext } from '../save-options.js'
@@ -86,14 +85,7 @@ export class SessionLogin {
     try {
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
-      const loader = new SaveLoader(
-        parts,
-        channel,
-        key,
-        game,
-        { ...options, signal, refuseOutdated: true },
-        untilMs + waitedMs,
-      )
+      const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
         const loaded = await loader.load()
         // The save is probably in another store. A first one here would free the moves that it lacks.
@@ -101,11 +93,7 @@ export class SessionLogin {
           throw new NotFoundError(
             `the lent open finds no save of ${key} that a session has written, and creates none`,
           )
-        if (loaded.state === undefined && parts.log.hasOpenMoves(key))
-          throw new SaveDamagedError(
-            key,
-            `the store has no such save, although this server has moves that followed one. Name the store that has it, or if it is gone for good, run \`silo-mesh saves settle ${flagOfScope(key)}\` here`,
-          )
+        if (loaded.state === undefined) requireNoOpenMoves(parts.log, key)
         if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)

@@ -20,7 +20,7 @@ final class Attendant {
     private static final long ASK_IN_HOLD_MS = 10;
     /** However many saves are stored, reports keep this distance. */
     private static final long SHORTEST_PAUSE_MS = 5;
-    /** A node of 0.4.0 refuses the request until it is upgraded. */
+    /** A refused request would most likely be refused again at once. */
     private static final long AFTER_REFUSAL_MS = 5_000;
     /** The node's limit on a list, and few enough for its limit on a request. */
     private static final int MOST_ENDED = 4_096;

@@ -165,10 +165,6 @@ public final class InventorySession implements AutoCloseable {
         return new SessionStorage(this, Objects.requireNonNull(id), world, null, null);
     }
 
-    boolean knowsMachines() {
-        return client.knowsMachines();
-    }
-
     /** A handle that runs the container transfer with this id against the inventory. */
     public SessionTransfer transfer(UUID id) {
         return new SessionTransfer(this, id.toString());
@@ -435,7 +431,7 @@ public final class InventorySession implements AutoCloseable {
             String storage = (String) operation.get("storage");
             // A trade may insert into another storage than its own.
             String target = operation.containsKey("steps") ? null : storage;
-            this.withheld = context.options().withholdsUnsaved() ? Place.of(target, offered.keySet()) : List.of();
+            this.withheld = saver.ownsSave() ? Place.of(target, offered.keySet()) : List.of();
             this.awaited = Place.of(storage, expected.keySet());
             this.expected = expected;
             this.offered = offered;
@@ -541,9 +537,8 @@ public final class InventorySession implements AutoCloseable {
             throw SiloMeshException.refused("SAVE_UNVERIFIABLE", scope + " was saved from within Inventory.insert"
                     + " or extract, so one stack may be doubled or lost; InventorySession.accept loads it as it is");
         }
-        // A node of 0.3.0 refuses the fields that it does not know, so they are sent only when they matter.
         Map<String, Object> fields = loaded.openingOf(scope);
-        fields.putAll(Json.fields("refuseOutdated", options.refusesOutdated() ? true : null, "accept", options.accepts()));
+        fields.put("accept", options.accepts());
         fields.putAll(ofSaver);
         context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result));
     }
@@ -584,8 +579,7 @@ public final class InventorySession implements AutoCloseable {
                 Json.fields("session", mark, "mark", carriedMark, "refuseOutdated", refusesOutdated ? true : null);
         context.poll("saves.reconcile", fields, RECONCILE_EVERY_MS, result -> {
             Map<String, Object> reconciliation = Json.object(result.get("reconciliation"));
-            SessionBuilder.Options options = context.options();
-            if (reconciliation.containsKey("outdated") && options.refusesOutdated() && !options.accepts() && !refusesOutdated) {
+            if (reconciliation.containsKey("outdated") && !context.options().accepts() && !refusesOutdated) {
                 // The answer is the same if a later session has claimed this save and settled the mark. A save shows that.
                 context.endIfFailed(saver.save().thenRun(() -> reconcile(carriedMark, true)));
                 return;

@@ -135,7 +135,7 @@ abstract class Saver {
     final void failed(Throwable cause) {
         boolean isNews = lag == null;
         lag = new Lag(Json.shortened("saving fails with " + cause, LONGEST_PROBLEM), unsavedNanos());
-        if (isNews && attendant != null && session.options().withholdsUnsaved()) {
+        if (isNews && attendant != null && ownsSave()) {
             attendant.hurry();
         }
         if (failures == 0 || System.nanoTime() - toldNanos >= TimeUnit.MILLISECONDS.toNanos(REPORT_EVERY_MS)) {

@@ -2,6 +2,8 @@ package silomesh;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
@@ -12,12 +14,13 @@ import java.util.function.Function;
 public final class SessionBuilder {
     /** It stands for any longer time, which would fit neither a number in JSON nor a long of nanoseconds. */
     private static final Duration LONGEST = Duration.ofDays(36_500);
+    private static final Duration TAKE_OVER_AFTER = Duration.ofSeconds(2);
+    private static final Duration TAKE_OVER_SILENT_AFTER = Duration.ofMinutes(1);
+    private static final Duration AUTOSAVE_OF_PLAYERS = Duration.ofSeconds(5);
 
     record Options(
             Executor executor,
             boolean accepts,
-            boolean refusesOutdated,
-            boolean withholdsUnsaved,
             Duration takeOverAfter,
             Duration takeOverSilentAfter,
             Duration autosaveEvery,
@@ -29,8 +32,7 @@ public final class SessionBuilder {
     private final Scope scope;
     private Executor executor;
     private boolean accepts;
-    private boolean refusesOutdated;
-    private boolean withholdsUnsaved;
+    private boolean allowsTakeOver = true;
     private Duration takeOverAfter;
     private Duration takeOverSilentAfter;
     private Duration autosaveEvery;
@@ -64,22 +66,21 @@ public final class SessionBuilder {
     }
 
     /**
-     * Sets the options that a player's session should have: {@link #takeOverAfter} two seconds, {@link #takeOverSilentAfter} a
-     * minute, {@link #refuseOutdated}, and {@link #autosaveEvery} five seconds. A later call overrides one. It needs {@link #load}.
+     * Sets the options that {@link #load} gives a player by default: {@link #takeOverAfter} two seconds, {@link #takeOverSilentAfter}
+     * a minute, and {@link #autosaveEvery} five seconds. A later call overrides one. It needs {@link #load}.
      */
     public SessionBuilder playerOptions() {
-        return takeOverAfter(Duration.ofSeconds(2)).takeOverSilentAfter(Duration.ofMinutes(1)).refuseOutdated()
-                .autosaveEvery(Duration.ofSeconds(5));
+        return takeOverAfter(TAKE_OVER_AFTER).takeOverSilentAfter(TAKE_OVER_SILENT_AFTER).autosaveEvery(AUTOSAVE_OF_PLAYERS);
     }
 
     /**
-     * Lets nobody else take what this session inserts until its save is stored, so that a player who makes the state unsaveable
-     * cannot double items through a storage. A take waits for that save. If the state is still refused after ten seconds, a session
-     * with unsaved moves ends with {@code SAVE_STATE_REFUSED}, and they are undone. It needs {@link #load}, an earlier call of
-     * {@link SiloMeshClient#lendStore}, and a node of 0.10.0 or later.
+     * Makes a login wait for the node that last had the save, as that of a world does by default. A crash then locks the player out
+     * until that node is back, but never leaves a move counted twice for a while.
      */
-    public SessionBuilder withholdUnsaved() {
-        withholdsUnsaved = true;
+    public SessionBuilder withoutTakeOver() {
+        allowsTakeOver = false;
+        takeOverAfter = null;
+        takeOverSilentAfter = null;
         return this;
     }
 
@@ -90,18 +91,9 @@ public final class SessionBuilder {
     }
 
     /**
-     * Fails with {@code SAVE_UNVERIFIABLE} if the node knows the save to be an older copy. By default such a save is
-     * loaded if it was closed, and is reported to {@link #onReconciled} and in the log.
-     */
-    public SessionBuilder refuseOutdated() {
-        refusesOutdated = true;
-        return this;
-    }
-
-    /**
      * Lets a player log in while the server that last had the save is away. The login waits so long for the last save
-     * of a game that is known to have ended, and the session reconciles the save when the server is back. Two seconds suit
-     * players. Moves fail with {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It
+     * of a game that is known to have ended, and the session reconciles the save when the server is back. The default of a
+     * player is two seconds, and a world has none. Moves fail with {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It
      * needs {@link #load}.
      */
     public SessionBuilder takeOverAfter(Duration patience) {
@@ -111,8 +103,8 @@ public final class SessionBuilder {
 
     /**
      * How long a game that neither closes its session nor saves it keeps the save. It may only lag, and what the player has
-     * dropped there would exist twice, so a minute suits players. Logins meanwhile fail after ten seconds with
-     * {@code SAVE_OWNER_UNAVAILABLE}. Without this option they take the save over then. It needs {@link #takeOverAfter}, and
+     * dropped there would exist twice, so the default is a minute. Logins meanwhile fail after ten seconds with
+     * {@code SAVE_OWNER_UNAVAILABLE}. It needs {@link #takeOverAfter}, and
      * makes the session save at least twice within this time. An open session then also outlives the loss of its save.
      */
     public SessionBuilder takeOverSilentAfter(Duration patience) {
@@ -130,7 +122,7 @@ public final class SessionBuilder {
     }
 
     /**
-     * Saves at this interval, beside the save after each move. The default is 30 seconds, and the most is half of
+     * Saves at this interval, beside the save after each move. The default is five seconds for a player and 30 for a world, and the most is half of
      * {@link #takeOverSilentAfter}. It needs {@link #load}.
      */
     public SessionBuilder autosaveEvery(Duration interval) {
@@ -149,9 +141,6 @@ public final class SessionBuilder {
         if (takeOverAfter != null || autosaveEvery != null) {
             throw new IllegalStateException("takeOverAfter and autosaveEvery need a SaveStore; use load, not open");
         }
-        if (withholdsUnsaved) {
-            throw new IllegalStateException("withholdUnsaved needs a SaveStore, since an engine saves too late; use load, not open");
-        }
         return begin(inventory, context -> new EngineSaver(context, inventory, stamp));
     }
 
@@ -164,13 +153,21 @@ public final class SessionBuilder {
      * Begins a session that loads the player from a store and saves there. An earlier one on any server is asked to
      * close first, and is fenced. It may be called on any thread. The player must not play before the session is
      * {@linkplain InventorySession#ready() ready}, nor after it has {@linkplain InventorySession#ended() ended}.
+     *
+     * <p>Nobody else can take what the session inserts until its save is stored. If the state is still refused after ten seconds,
+     * the session ends with {@code SAVE_STATE_REFUSED}, and its unsaved moves are undone. For that, this call
+     * {@linkplain SiloMeshClient#lendStore lends} the store to the client.
      */
     public InventorySession load(SaveStore store, StoredInventory inventory) {
         Objects.requireNonNull(store);
-        if (withholdsUnsaved && !client.hasLentStore()) {
-            throw new IllegalStateException("withholdUnsaved needs mesh.lendStore(store) before the first login, or the"
-                    + " insertions of a player who never returns would stay locked");
+        if (scope.kind().equals("player")) {
+            autosaveEvery = Objects.requireNonNullElse(autosaveEvery, AUTOSAVE_OF_PLAYERS);
+            takeOverAfter = takeOverAfter == null && allowsTakeOver ? TAKE_OVER_AFTER : takeOverAfter;
         }
+        if (takeOverAfter != null && takeOverSilentAfter == null) {
+            takeOverSilentAfter = Collections.max(List.of(takeOverAfter, TAKE_OVER_SILENT_AFTER));
+        }
+        client.loading(scope, store);
         return begin(inventory, context -> new StoreSaver(context, inventory, store));
     }
 
@@ -178,8 +175,8 @@ public final class SessionBuilder {
         if (takeOverSilentAfter != null && (takeOverAfter == null || takeOverSilentAfter.compareTo(takeOverAfter) < 0)) {
             throw new IllegalStateException("takeOverSilentAfter needs takeOverAfter, and must not be shorter than that");
         }
-        Options options = new Options(executor, accepts, refusesOutdated, withholdsUnsaved, takeOverAfter, takeOverSilentAfter,
-                autosaveEvery, isGameThread, onReconciled, onSaveFailed);
+        Options options = new Options(executor, accepts, takeOverAfter, takeOverSilentAfter, autosaveEvery,
+                isGameThread, onReconciled, onSaveFailed);
         return new InventorySession(client, scope, options, Objects.requireNonNull(inventory), saver).begin();
     }
 

@@ -130,7 +130,7 @@ public final class SessionStorage {
                 return CompletableFuture.completedFuture(answer.apply(new Taken(0, ofInventory)));
             }
             Map<String, Object> operation = operation("take", item, amount);
-            if (machine != null && session.knowsMachines()) {
+            if (machine != null) {
                 operation.put("machine", machine);
             }
             return session.send(operation, Map.of(), Map.of(item, amount), result -> {

@@ -24,7 +24,7 @@ public final class SessionTransfer {
     /**
      * Offers the container's contents to an input, and returns how many items moved. It first asks the node what the transfer
      * would take, and extracts only that. Items return only if the storage fills up or the transfer changes or pauses between
-     * the two requests, or if the node is older than 0.9.0. Offers to one transfer take turns. One that has extracted
+     * the two requests. Offers to one transfer take turns. One that has extracted
      * nothing by the time of {@link InventorySession#release} returns 0, logs a warning, and leaves its items in the
      * container.
      */
@@ -55,9 +55,6 @@ public final class SessionTransfer {
         }
         return session.ask("containerTransfers.preview", Json.fields("id", id, "stacks", stacksOf(held)))
                 .thenApply(result -> amountsOf(held, result))
-                .exceptionallyCompose(failure -> SiloMeshException.isOfOlderNode(failure)
-                        ? CompletableFuture.completedFuture(held)
-                        : CompletableFuture.failedFuture(failure))
                 .thenCompose(wanted -> proceed(wanted, () -> send(wanted, held)));
     }
 

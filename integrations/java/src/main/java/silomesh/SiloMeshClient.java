@@ -74,16 +74,14 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** The few calls of sessions whose use on a wrong thread has been logged. */
     private final Set<String> warnedCalls = ConcurrentHashMap.newKeySet();
     private final Views views = new Views(this);
-    private final ManualSaves manualSaves = new ManualSaves();
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
     private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
     private final Map<SyncSubscriber, Subscription> subscribers = new ConcurrentHashMap<>();
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
-    private volatile boolean knowsMachines;
     /** Null until the game lends it. */
-    private SaveStore lentStore;
+    private final LentStores lentStores = new LentStores();
     private volatile ConsistencyLevel providerLevel = ConsistencyLevel.LOCAL;
     private volatile int maxBatchSize = SyncConfig.LARGEST_BATCH;
     private volatile List<Thread> endingLanes = List.of();
@@ -199,6 +197,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /**
      * Lets the client reconcile the saves that a crash has left open in this store, so that no unsaved move waits for its
      * player's return. Call it once at the start, before or after {@link #connect()}, with the store that the sessions use.
+     * Otherwise that work begins with the first {@linkplain SessionBuilder#load login}, which lends its store.
      *
      * <p>The work runs in the background while the client is connected, and gives way to logins. It creates no save and ends
      * no session. A state keeps its bytes, and a move that cannot be undone becomes a {@linkplain SaveStore.Save#debts debt}.
@@ -206,17 +205,19 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      * @throws IllegalStateException if the client has another store already
      */
     public synchronized void lendStore(SaveStore store) {
-        if (lentStore == null) {
-            lentStore = Objects.requireNonNull(store);
-            startReconciler();
-        } else if (lentStore != store) {
-            throw new IllegalStateException("a client lends one store; give it one that chooses among yours by the scope");
-        }
+        lending(() -> lentStores.lend(store));
     }
 
-    /** Whether {@link #lendStore} has been called, which {@link SessionBuilder#withholdUnsaved} needs. */
-    public synchronized boolean hasLentStore() {
-        return lentStore != null;
+    synchronized void loading(Scope scope, SaveStore store) {
+        lending(() -> lentStores.loading(scope, store));
+    }
+
+    private void lending(Runnable change) {
+        boolean isFirst = lentStores.isEmpty();
+        change.run();
+        if (isFirst) {
+            startReconciler();
+        }
     }
 
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
@@ -235,7 +236,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     /** The storage with this id that only the hosts of a world have. */
     public Storage storage(String id, String world) {
-        return new Storage(this, Objects.requireNonNull(id), world, null, null, null);
+        return new Storage(this, Objects.requireNonNull(id), world, null, null);
     }
 
     /** The blocks that give access to storages. */
@@ -265,9 +266,6 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         Map<String, Object> json = Json.fields("op", operation);
         json.putAll(fields);
-        if (fields.containsKey("scope") && !operation.startsWith("checkpoints.") && !operation.startsWith("saves.")) {
-            manualSaves.writingAnywhere();
-        }
         Lane lane = STRONG.matcher(operation).matches() ? current.strong() : current.main();
         return enqueue(lane, Json.write(json), Function.identity());
     }
@@ -444,10 +442,6 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return views;
     }
 
-    ManualSaves manualSaves() {
-        return manualSaves;
-    }
-
     /** A write of the provider. If it does not reach the level it still stands, so the failure is indeterminate. */
     private CompletableFuture<Map<String, Object>> write(String operation, Map<String, ?> fields) {
         ConsistencyLevel level = providerLevel;
@@ -520,22 +514,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             String message = "the node is " + node.serverId() + " of " + node.clusterId() + ", not " + expected;
             throw SiloMeshException.refused("CONFIG_INVALID", message);
         }
-        knowsMachines = knowsMachines((String) answer.get("version"));
+        if (!(answer.get("version") instanceof String version) || version.matches("0\\..*")) {
+            throw SiloMeshException.refused("CONFIG_INVALID", "this client needs a node of 1.0.0 or later; upgrade the node first");
+        }
         return node;
-    }
-
-    /** Whether the node accepts the name of a machine. An older one rations nothing, so it can do without. */
-    boolean knowsMachines() {
-        return knowsMachines;
-    }
-
-    /** Whether the node is too old to withhold a session's insertions, which came in the same version as machines. */
-    boolean cannotWithhold() {
-        return connection != null && !knowsMachines;
-    }
-
-    static boolean knowsMachines(String version) {
-        return version != null && !version.matches("0\\.\\d\\..*");
     }
 
     private void openLanes(ServerIdentity node, int closingsBefore, long endNanos) throws Exception {
@@ -558,8 +540,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     private synchronized void startReconciler() {
-        if (lentStore != null && connection != null) {
-            workers.start("reconciler", new StoreReconciler(this, lentStore, transport, connection.attendant()));
+        if (!lentStores.isEmpty() && connection != null) {
+            workers.start("reconciler", new StoreReconciler(this, lentStores, transport, connection.attendant()));
         }
     }
 

@@ -50,11 +50,6 @@ public final class SiloMeshException extends RuntimeException {
                 .replaceAll("save( it)?, and send saves\\.confirm", "call session.save()");
     }
 
-    /** Whether a call has failed because the node is of a release that lacks its operation. */
-    static boolean isOfOlderNode(Throwable failure) {
-        return hasCode(failure, "INVALID_ARGUMENT") && unwrap(failure).getMessage().contains("there is no operation");
-    }
-
     static boolean hasCode(Throwable failure, String code) {
         return unwrap(failure) instanceof SiloMeshException known && known.code.equals(code);
     }

@@ -41,7 +41,7 @@ record Stamp(
         return parse(new String(bytes, StandardCharsets.UTF_8));
     }
 
-    /** Reads a stamp, the mark of a {@link SaveSession}, or null. */
+    /** Reads a stamp, the bare mark of a checkpoint, or null. */
     static Stamp parse(String text) {
         if (text == null || text.isEmpty() || text.startsWith("mark1:")) {
             return new Stamp(text == null || text.isEmpty() ? null : text, null, false, false, Map.of(), List.of(), null);

@@ -84,39 +84,32 @@ public final class Storage {
     private final SiloMeshClient client;
     private final String id;
     private final String world;
-    private final Scope scope;
     private final String by;
     private final String machine;
     /** The fields that all writes share, already encoded and followed by the closing brace. */
     private final String attribution;
 
-    Storage(SiloMeshClient client, String id, String world, Scope scope, String by, String machine) {
+    Storage(SiloMeshClient client, String id, String world, String by, String machine) {
         this.client = client;
         this.id = id;
         this.world = world;
-        this.scope = scope;
         this.by = by;
         this.machine = machine;
         this.attribution =
-                Json.write(Json.fields("storage", id, "world", world, "scope", scope, "by", by)).substring(1);
-    }
-
-    /** This storage with writes that belong to a save, and are undone if the game goes back to an earlier one. */
-    public Storage in(Scope scope) {
-        return new Storage(client, id, world, scope, by, machine);
+                Json.write(Json.fields("storage", id, "world", world, "by", by)).substring(1);
     }
 
     /** This storage with writes that name an actor, for the ledger and for corrections. */
     public Storage by(String actor) {
-        return new Storage(client, id, world, scope, actor, machine);
+        return new Storage(client, id, world, actor, machine);
     }
 
     /**
      * This storage with takes and withdrawals that are those of a machine. The node gives each machine an
-     * even share of a scarce item, after all players. Each machine of a scope needs a name of its own, which it keeps from call to call.
+     * even share of a scarce item, after all players. Each machine needs a name of its own, which it keeps from call to call.
      */
     public Storage machine(String name) {
-        return new Storage(client, id, world, scope, by, Objects.requireNonNull(name));
+        return new Storage(client, id, world, by, Objects.requireNonNull(name));
     }
 
     /** Adds items whatever the capacity, and returns their number. */
@@ -154,7 +147,6 @@ public final class Storage {
                         change.amount() < 0 ? "withdraw" : "deposit", Long.toString(Math.abs(change.amount()))))
                 .toList();
         String fields = BORROWING + "\"writes\":" + Json.write(writes);
-        client.manualSaves().writingIn(scope);
         return client.enqueue("{\"op\":\"batch\"," + fields + "," + attribution, result -> null);
     }
 
@@ -290,7 +282,7 @@ public final class Storage {
     }
 
     private String asMachine(String options) {
-        return machine != null && client.knowsMachines() ? options + "\"machine\":" + Json.write(machine) + "," : options;
+        return machine != null ? options + "\"machine\":" + Json.write(machine) + "," : options;
     }
 
     private CompletableFuture<Long> move(String name, String options, Item item, long amount) {
@@ -302,7 +294,6 @@ public final class Storage {
             String name, String options, Item item, long amount, Function<Map<String, Object>, T> read) {
         String operation = "{\"op\":\"" + name + "\",\"item\":" + item.json() + ",\"amount\":" + Json.quantity(amount)
                 + "," + options + attribution;
-        client.manualSaves().writingIn(scope);
         return client.enqueue(operation, read);
     }
 

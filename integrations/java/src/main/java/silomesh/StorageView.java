@@ -160,18 +160,13 @@ public final class StorageView implements AutoCloseable {
         Map<String, Entry> found = new HashMap<>();
         CompletableFuture<?> described = describe(asked);
         // It is read first, so that the pages of a loading node never count as those of a ready one.
-        CompletableFuture<Standing> before = askStanding();
+        CompletableFuture<Standing> before = client.standing();
         return CompletableFuture.allOf(readPages(null, found), described, before)
                 .thenCompose(read -> storage.totals())
                 .thenAccept(sums -> {
                     note(before.join());
                     apply(found, true, sums);
                 });
-    }
-
-    /** A node of 0.4.0 has no standing. */
-    private CompletableFuture<Standing> askStanding() {
-        return client.standing().exceptionally(refusal -> Standing.READY);
     }
 
     private synchronized void note(Standing present) {
@@ -185,7 +180,8 @@ public final class StorageView implements AutoCloseable {
     private synchronized void watchStanding() {
         isWatchingStanding = standing != Standing.READY && !follower.isClosed();
         if (isWatchingStanding) {
-            client.game().executeAfter(ASK_STANDING_EVERY_MS, () -> askStanding().thenAccept(present -> {
+            client.game().executeAfter(ASK_STANDING_EVERY_MS, () -> client.standing().whenComplete((present, failure) -> {
+                // After a failure the view reads again, which reports it.
                 if (present != standing) {
                     follower.changedAll();
                 }

@@ -165,15 +165,10 @@ final class StoreClaim {
         return false;
     }
 
-    /** Passes if nobody can be asked: the node is of 0.4.0, or the mark is damaged, which opening it then reports. */
+    /** Passes if nobody can be asked because the mark is damaged, which opening it then reports. */
     private void requireUnable(SiloMeshException refusal) {
-        boolean isOldNode = refusal.getMessage().contains("no operation");
-        boolean isMarkDamaged = refusal.getMessage().contains("session: ");
-        if (!refusal.code().equals("INVALID_ARGUMENT") || !isOldNode && !isMarkDamaged) {
+        if (!refusal.code().equals("INVALID_ARGUMENT") || !refusal.getMessage().contains("session: ")) {
             throw refusal;
-        }
-        if (session.options().takeOverSilentAfter() != null && isOldNode) {
-            throw SiloMeshException.refused("CONFIG_INVALID", "takeOverSilentAfter needs a later node than 0.4.0; upgrade it");
         }
     }
 

@@ -38,7 +38,7 @@ final class StoreReconciler implements Runnable {
     }
 
     private final SiloMeshClient client;
-    private final SaveStore store;
+    private final LentStores stores;
     private final Transport transport;
     private final Attendant attendant;
     /** Begins the revision of each claim. */
@@ -51,9 +51,9 @@ final class StoreReconciler implements Runnable {
     private boolean hasPaused;
     private boolean isFailing;
 
-    StoreReconciler(SiloMeshClient client, SaveStore store, Transport transport, Attendant attendant) {
+    StoreReconciler(SiloMeshClient client, LentStores stores, Transport transport, Attendant attendant) {
         this.client = client;
-        this.store = store;
+        this.stores = stores;
         this.transport = transport;
         this.attendant = attendant;
     }
@@ -71,8 +71,7 @@ final class StoreReconciler implements Runnable {
                     if (SiloMeshException.hasCode(refusal, "INSTANCE_FENCED")) {
                         return;
                     }
-                    boolean isOld = SiloMeshException.isOfOlderNode(refusal);
-                    warn(isOld ? "lendStore needs a node of 0.9.0 or later" : "the node names no stranded saves", refusal);
+                    warn("the node names no stranded saves", refusal);
                     skipped.clear();
                     Thread.sleep(AFTER_REFUSAL_MS);
                 }
@@ -109,7 +108,7 @@ final class StoreReconciler implements Runnable {
             Scope scope = Scope.fromJson(named.get("scope"));
             String checkpoint = (String) named.get("checkpoint");
             try {
-                Outcome outcome = examine(new ScopeStore(store, scope, client.storeThreads()), named);
+                Outcome outcome = examineAll(scope, named);
                 if (outcome == Outcome.DONE) {
                     isFailing = false;
                 } else {
@@ -126,6 +125,16 @@ final class StoreReconciler implements Runnable {
             }
         }
         return !saves.isEmpty();
+    }
+
+    private Outcome examineAll(Scope scope, Map<String, Object> named) throws Exception {
+        Outcome outcome = Outcome.MISSING;
+        for (SaveStore store : stores.candidatesFor(scope)) {
+            if (outcome == Outcome.MISSING) {
+                outcome = examine(new ScopeStore(store, scope, client.storeThreads()), named);
+            }
+        }
+        return outcome;
     }
 
     private Outcome examine(ScopeStore place, Map<String, Object> named) throws Exception {
@@ -193,7 +202,7 @@ final class StoreReconciler implements Runnable {
     /** The marks of other servers stay in the save. Each of those servers names it to its own game. */
     private void openAndClose(ScopeStore place, Save claimed, Stamp loaded) throws Exception {
         Map<String, Object> fields = loaded.openingOf(place.scope());
-        fields.putAll(Map.of("claimed", true, "refuseOutdated", true, "ifStranded", true));
+        fields.putAll(Map.of("claimed", true, "ifStranded", true));
         // A save that carries marks is of a game with take-over, whose logins drop the mark of a retired server too.
         if (!loaded.carried().isEmpty()) {
             fields.put("takeOverAfterMs", TAKE_OVER_AFTER_MS);

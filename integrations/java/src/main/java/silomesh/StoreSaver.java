@@ -23,7 +23,6 @@ final class StoreSaver extends Saver {
     private final StoreWriter writer;
     private final Outflow outflow;
     private final Duration takeOverAfter;
-    private final boolean withholds;
     private final RefusedState refused = new RefusedState();
     private byte[] loadedState;
     private Stamp loadedStamp;
@@ -56,7 +55,6 @@ final class StoreSaver extends Saver {
         this.writer = new StoreWriter(this.store, session, this::sinceRecall);
         this.outflow = new Outflow(inventory);
         this.takeOverAfter = session.options().takeOverAfter();
-        this.withholds = session.options().withholdsUnsaved();
     }
 
     @Override
@@ -66,9 +64,6 @@ final class StoreSaver extends Saver {
 
     @Override
     void load(BiConsumer<Stamp, Map<String, Object>> open) {
-        if (withholds && session.client().cannotWithhold()) {
-            throw SiloMeshException.refused("CONFIG_INVALID", "withholdUnsaved needs a node of 0.10.0 or later; upgrade that first");
-        }
         Long silentMs = takeOverAfter == null ? null : OWNER_SILENT_MS;
         StoreClaim claiming = new StoreClaim(session, store);
         CompletableFuture<SaveStore.Save> claim = claiming.run();
@@ -78,7 +73,7 @@ final class StoreSaver extends Saver {
             writer.claimed(save);
             loadedStamp = Stamp.parse(save.stamp());
             open.accept(loadedStamp, Json.fields(
-                    "claimed", true, "takeOverAfterMs", silentMs, "withholdUnsaved", withholds ? true : null));
+                    "claimed", true, "takeOverAfterMs", silentMs, "withholdUnsaved", true));
         })), session.thread());
     }
 
@@ -238,7 +233,7 @@ final class StoreSaver extends Saver {
             return written;
         }
         CompletableFuture<?> write = writer.write(state, stamp(), replicated());
-        if (withholds && unsavedNanos() != null) {
+        if (unsavedNanos() != null) {
             Stamp contained = kept;
             write.thenRun(() -> announce(contained));
         }
@@ -312,7 +307,7 @@ final class StoreSaver extends Saver {
         if (writer.tail().isDone()) {
             if (written.isCompletedExceptionally() && session.isLive().getAsBoolean()) {
                 save();
-                if (written.isCompletedExceptionally() && locksItems()) {
+                if (written.isCompletedExceptionally()) {
                     refused.overdue(session.scope()).ifPresent(session.end());
                 }
             }
@@ -325,7 +320,7 @@ final class StoreSaver extends Saver {
         }
         failed(problem);
         refused.writeFailed(problem);
-        if (locksItems()) {
+        if (session.isLive().getAsBoolean() || locksItems()) {
             refused.overdue(session.scope()).ifPresent(writer::giveUp);
         }
         if (session.isLive().getAsBoolean()) {
@@ -337,9 +332,9 @@ final class StoreSaver extends Saver {
         }
     }
 
-    /** Whether the node may be withholding insertions of this session. A logout with moves in flight never hears of them. */
+    /** Whether the node may be withholding insertions of a session that has ended. A logout with moves in flight never hears of them. */
     private boolean locksItems() {
-        return withholds && (unsavedNanos() != null || !session.isLive().getAsBoolean() && !kept.isClosed());
+        return unsavedNanos() != null || !kept.isClosed();
     }
 
     /** A login that cannot reach this game sees by these saves that it is not silent. */

@@ -165,8 +165,8 @@ final class StoreWriter {
             boolean isLive = session.isLive().getAsBoolean();
             Optional<Duration> recalled = sinceRecall.get();
             if (loss == StoredRevision.Loss.NO_SAVE) {
-                // The save may have been deleted on purpose: after a logout, or by a program written for 0.4.0, in which that
-                // ended the session. Such a program lacks the later option.
+                // The save may have been deleted on purpose after a logout. Without take-over, nothing shows that no
+                // other login has begun anew.
                 return isLive && recalled.isEmpty() && session.options().takeOverSilentAfter() != null;
             }
             // This guesses that the login which has asked waits as long as one on this server would.

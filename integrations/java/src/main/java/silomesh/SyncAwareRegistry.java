@@ -135,9 +135,7 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
             if (subscription.isClosed()) {
                 return;
             }
-            if (!mirror.hasOlderNode()) {
-                follower.changedAll();
-            }
+            follower.changedAll();
             askLater(game);
         });
     }

@@ -42,7 +42,6 @@ final class TableMirror<T extends Entity> {
     private final Map<UUID, Optional<T>> undelivered = new LinkedHashMap<>();
     private volatile Opening opening;
     private volatile boolean isClosed;
-    private boolean hasOlderNode;
 
     TableMirror(SiloMeshClient client, Entities<T> entities, SyncAwareRegistry.Table<T> table, RegistryOptions<T> options) {
         this.client = client;
@@ -54,16 +53,11 @@ final class TableMirror<T extends Entity> {
     /** Completes when the table has all that the node knows. Only one call may be under way. */
     CompletableFuture<?> catchUp() {
         List<UUID> failed = List.copyOf(undelivered.keySet());
-        return whileOpen(this::replay).thenRun(() -> failed.forEach(this::deliverAgain)).exceptionallyCompose(failure ->
-                SiloMeshException.isOfOlderNode(failure) ? copyFromOlderNode() : CompletableFuture.failedFuture(failure));
+        return whileOpen(this::replay).thenRun(() -> failed.forEach(this::deliverAgain));
     }
 
     boolean isKept(UUID id) {
         return reported.contains(id);
-    }
-
-    boolean hasOlderNode() {
-        return hasOlderNode;
     }
 
     /** Makes a call with the id of the node's registry if that may have refused the row, and otherwise with null. */
@@ -130,7 +124,6 @@ final class TableMirror<T extends Entity> {
 
     private CompletableFuture<Void> replay(Opening current) {
         return client.call("registries.changes", Map.of("registry", current.id, "after", current.applied)).thenCompose(page -> {
-            hasOlderNode = false;
             for (Map<String, Object> change : Json.objects(page.get("changes"))) {
                 apply(change);
                 current.applied++;
@@ -148,27 +141,6 @@ final class TableMirror<T extends Entity> {
         } else {
             entities.entityOf(change).ifPresentOrElse(this::register, () -> unregister(id));
         }
-    }
-
-    /** A node before 0.9.0 remembers no deletions, so only a row that it has shown in this run is known to be deleted. */
-    private CompletableFuture<Void> copyFromOlderNode() {
-        hasOlderNode = true;
-        if (options.table != null || options.worlds != null) {
-            throw SiloMeshException.refused("CONFIG_INVALID", "adopt and worlds need a node of 0.9.0 or later; upgrade it");
-        }
-        return entities.listCurrent().thenAccept(all -> {
-            Set<UUID> strays = new HashSet<>(table.ids());
-            strays.addAll(accepted.keySet());
-            all.forEach(entity -> strays.remove(entity.id()));
-            for (UUID id : strays) {
-                if (accepted.containsKey(id) || options.discardsUnknown) {
-                    unregister(id);
-                } else {
-                    report(new KeptRow(id, KeptRow.Reason.UNKNOWN, null));
-                }
-            }
-            all.forEach(this::register);
-        });
     }
 
     private void register(T entity) {

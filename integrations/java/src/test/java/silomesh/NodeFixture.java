@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -78,7 +79,12 @@ abstract class NodeFixture {
         }
     }
 
-    String codeOf(CompletableFuture<?> future) throws Exception {
+    /** Only a provisional withdrawal gets an unsaved insertion. */
+    static CompletableFuture<?> withdrawProvisionally(SiloMeshClient client, String storage, Item item, long amount) {
+        return client.call("withdraw", Map.of("storage", storage, "item", item, "amount", amount));
+    }
+
+    static String codeOf(CompletableFuture<?> future) throws Exception {
         try {
             return "succeeded with " + await(future);
         } catch (ExecutionException failure) {

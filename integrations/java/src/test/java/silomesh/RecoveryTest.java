@@ -42,7 +42,7 @@ final class RecoveryTest extends NodeFixture {
     @Test
     void unsavedMovesAreUndoneOrBecomeDebts() throws Exception {
         crashAfterInserting(10);
-        await(mesh.storage(id).take(GEM, 3));
+        await(withdrawProvisionally(mesh, id, GEM, 3));
         assertTrue(ticking("reconcile").contains("lendStore"));
         mesh.lendStore(lent);
         untilReconciled();
@@ -182,7 +182,7 @@ final class RecoveryTest extends NodeFixture {
     }
 
     private InventorySession logIn(SiloMeshClient client, SaveStore store, Purse purse) {
-        return InventorySession.builder(client, scope).playerOptions().load(store, purse);
+        return InventorySession.builder(client, scope).load(store, purse);
     }
 
     private long banked() throws Exception {

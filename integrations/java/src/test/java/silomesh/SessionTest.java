@@ -54,9 +54,6 @@ final class SessionTest extends NodeFixture {
                 await(mesh.storage("works").take(GOLD, 5)));
         assertEquals(List.of(1L, 2L, 3L, 4L, 1L, 5L), moved, "a machine moves items like anybody");
         assertEquals("take press,take press,tryWithdraw press,take mill", command("machines"), "only its takes name it");
-        assertEquals(List.of(false, true, true),
-                List.of("0.9.0", "0.10.0", "1.0.0").stream().map(SiloMeshClient::knowsMachines).toList(),
-                "an older node is not told the name");
     }
 
     @Test
@@ -207,61 +204,6 @@ final class SessionTest extends NodeFixture {
         pocket.size = 57;
         await(session.transfer(output).fetch(Map.of(GOLD, 54L), 0));
         assertEquals(List.of(57L, 7L), both("belt", pocket), "an output delivers what fits");
-    }
-
-    private static final class Level implements SaveSession.Handler<Integer> {
-        int level;
-        volatile SaveSession.Save<Integer> stored = new SaveSession.Save<>(30, null);
-
-        @Override
-        public Optional<SaveSession.Save<Integer>> read() {
-            return Optional.of(stored);
-        }
-
-        @Override
-        public void apply(Integer state) {
-            level = state;
-        }
-
-        @Override
-        public void correct(SaveSession.Correction correction) {
-            level += (int) correction.amount();
-        }
-
-        @Override
-        public Integer snapshot() {
-            return level;
-        }
-
-        @Override
-        public void write(SaveSession.Save<Integer> save) {
-            stored = save;
-        }
-    }
-
-    @Test
-    void manualSaves() throws Exception {
-        Scope scope = Scope.player("manual");
-        Level player = new Level();
-        SaveSession<Integer> session = await(SaveSession.open(mesh, scope, player));
-        String first = player.stored.mark();
-        await(session.save());
-        assertEquals(new SaveSession.Save<>(30, first), player.stored,
-                "a save without a mark opens, and an idle one keeps its mark");
-        session.run(() -> mesh.storage("manual").in(scope).deposit(GOLD, 7).thenRun(() -> player.level -= 7));
-        session.close();
-        await(SaveSession.open(mesh, scope, player));
-        assertEquals(23, player.level, "a login waits for the save of the logout");
-        await(mesh.storage("manual").in(scope).deposit(GOLD, 5));
-        await(mesh.storage("manual").take(GOLD, 9));
-        await(SaveSession.open(mesh, scope, player));
-        assertEquals(21, player.level, "what cannot be undone is corrected");
-
-        await(mesh.storage("manual").in(scope).deposit(GOLD, 5));
-        Pocket pocket = new Pocket(Map.of());
-        pocket.stamp = player.stored.mark();
-        open("manual", pocket);
-        assertEquals(List.of(0L, 0L), both("manual", pocket), "its mark serves as a stamp");
     }
 
     private InventorySession begin(String name, Pocket pocket) {

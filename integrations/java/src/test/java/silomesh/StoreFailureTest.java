@@ -40,7 +40,6 @@ final class StoreFailureTest extends NodeFixture {
             return InventorySession.builder(client, Scope.player(id))
                     .takeOverAfter(Duration.ofSeconds(2))
                     .takeOverSilentAfter(Duration.ofMinutes(1))
-                    .refuseOutdated()
                     .onSaveFailed(failures::add);
         }
 
@@ -132,8 +131,8 @@ final class StoreFailureTest extends NodeFixture {
     }
 
     @Test
-    void aDeletionEndsASessionThatHasOnlyTheOptionsOfEarlierReleases() throws Exception {
-        await(ann.load(InventorySession.builder(mesh, Scope.player(ann.id)).takeOverAfter(SHORT).refuseOutdated()).ready());
+    void aDeletionEndsASessionWithoutTakeOver() throws Exception {
+        await(ann.load(InventorySession.builder(mesh, Scope.player(ann.id)).withoutTakeOver()).ready());
         ann.run("restore", "save");
         assertEquals("SCOPE_CLOSED", codeOf(ann.session.ended()));
         assertNull(ann.store.row);
@@ -172,7 +171,7 @@ final class StoreFailureTest extends NodeFixture {
         }
         busy.await();
         mesh.storeThreads().setPatience(SHORT);
-        new Player().run("refused SAVE_CALLBACK_FAILED");
+        new Player().run("store down", "refused SAVE_CALLBACK_FAILED");
         ann.run("hold 4", "log-out", "logout-fails", "store up");
         never.release(8);
         ann.run("stored 4");

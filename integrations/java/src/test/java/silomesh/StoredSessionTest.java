@@ -81,7 +81,7 @@ final class StoredSessionTest extends NodeFixture {
         first.close();
         await(first.ended());
         Purse next = new Purse();
-        await(InventorySession.builder(mesh, Scope.player(id + "e\u0301")).refuseOutdated().load(link, next).ready());
+        await(InventorySession.builder(mesh, Scope.player(id + "e\u0301")).load(link, next).ready());
         assertEquals(54, next.gems);
     }
 
@@ -93,7 +93,7 @@ final class StoredSessionTest extends NodeFixture {
             await(first.ready());
             link.isDown = true;
             await(first.storage(id).insert(GEM, 20));
-            await(other.storage(id).take(GEM, 5));
+            await(withdrawProvisionally(other, id, GEM, 5));
             command("stop");
             assertEquals("SAVE_OVERDUE", codeOf(first.storage(id).insert(GEM, 1)));
 
@@ -204,6 +204,6 @@ final class StoredSessionTest extends NodeFixture {
     }
 
     private SessionBuilder impatient(SiloMeshClient client) {
-        return InventorySession.builder(client, scope).refuseOutdated().takeOverAfter(Duration.ofMillis(1));
+        return InventorySession.builder(client, scope).takeOverAfter(Duration.ofMillis(1)).takeOverSilentAfter(Duration.ofSeconds(5));
     }
 }

@@ -89,8 +89,7 @@ final class WithholdingTest extends NodeFixture {
     void theInsertionsOfAKilledGameStayLockedUntilItsSuccessorUndoesThem() throws Exception {
         // The former game keeps a store of its own, since its writes go on in this process.
         FaultyStore before = new FaultyStore();
-        mesh.lendStore(store);
-        InventorySession ann = InventorySession.builder(mesh, scopeOf("ann")).playerOptions().withholdUnsaved().load(before, new Purse());
+        InventorySession ann = InventorySession.builder(mesh, scopeOf("ann")).load(before, new Purse());
         await(ann.ready());
         before.mode = "down";
         assertEquals(10, await(ann.storage(id).insert(GEM, 10)));
@@ -100,7 +99,7 @@ final class WithholdingTest extends NodeFixture {
         assertEquals(0, await(mesh.storage(id).take(GEM, 10)));
 
         rowOf(scopeOf("ann")).row = before.row;
-        mesh.lendStore(store);
+        logIn("bob", new Purse());
         until(() -> await(mesh.storage(id).quantity(GEM)) == 0);
         Purse next = new Purse();
         assertEquals(Map.of(), logIn("ann", next).debts());
@@ -110,26 +109,26 @@ final class WithholdingTest extends NodeFixture {
     @Test
     void anEarlierNodeIsRefused() throws Exception {
         mesh.close();
-        command("version 0.9.0");
+        command("version 0.10.0");
         try {
-            connectClient();
+            Exception refusal = assertThrows(Exception.class, this::connectClient);
+            assertTrue(refusal.getMessage().contains("upgrade the node first"), refusal.getMessage());
         } finally {
             command("version");
         }
-        Exception refusal = assertThrows(Exception.class, () -> logIn("ann", new Purse()));
-        assertTrue(refusal.getMessage().contains("needs a node of 0.10.0"), refusal.getMessage());
     }
 
     @Test
-    void itNeedsAStoreThatIsLent() {
-        SessionBuilder builder = InventorySession.builder(mesh, scopeOf("ann")).withholdUnsaved();
-        assertTrue(assertThrows(IllegalStateException.class, () -> builder.load(store, new Purse())).getMessage().contains("lendStore"));
-        assertThrows(IllegalStateException.class, () -> builder.open((String) null, null));
+    void anUnsaveableStateEndsItsSessionWithoutAnyMove() throws Exception {
+        Purse purse = new Purse();
+        InventorySession session = logIn("ann", purse);
+        purse.gems = 1_000;
+        session.save();
+        assertEquals("SAVE_STATE_REFUSED", codeOf(session.ended()));
     }
 
     private InventorySession logIn(String name, Purse purse) throws Exception {
-        mesh.lendStore(store);
-        InventorySession session = InventorySession.builder(mesh, scopeOf(name)).playerOptions().withholdUnsaved().load(store, purse);
+        InventorySession session = InventorySession.builder(mesh, scopeOf(name)).load(store, purse);
         await(session.ready());
         return session;
     }

@@ -137,7 +137,6 @@ public final class Vault implements AutoCloseable {
         SessionBuilder builder = InventorySession.builder(mesh, scopeOf(player))
                 .executor(player.scheduler())
                 .requireThread(() -> isOnThreadOf(player))
-                .playerOptions()
                 .takeOverAfter(TAKE_OVER_AFTER)
                 .takeOverSilentAfter(takeOverSilentAfter)
                 .onSaveFailed(failure -> {
@@ -145,8 +144,7 @@ public final class Vault implements AutoCloseable {
                         player.sendMessage("Your inventory cannot be saved at the moment.");
                     }
                 });
-        // Only a lent store lets the client undo the insertions of a player who never returns.
-        InventorySession session = (mesh.hasLentStore() ? builder.withholdUnsaved() : builder).load(store, own);
+        InventorySession session = builder.load(store, own);
         items.put(player, own);
         sessions.put(player, session);
         session.ready().thenRun(() -> welcome(player, session, own));
