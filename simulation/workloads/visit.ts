@@ -96,6 +96,8 @@ export class Visit implements Stay {
   /** The store goes out of reach with the next write, which may still be stored, and stays so until this time. */
   private storeLoss: { readonly untilUs: number; hasBegun: boolean } | undefined
   private isSettled = false
+  /** The writes of the open session that the store has yet to commit or refuse. */
+  private readonly onTheirWay = new Set<{ readonly mark: string; readonly replaces: string | null }>()
 
   constructor(
     private readonly run: Run,
@@ -230,8 +232,12 @@ export class Visit implements Stay {
   private async write(save: NewSave<unknown>, { replaces }: SaveWriteContext): Promise<void> {
     const { random, run, store } = this
     requireDurableMark(run, this.server.number, save.mark)
+    this.requireEarlierWritesSettled(save.mark)
+    const sent = { mark: save.mark, replaces }
+    if (this.isPlaying && save.mark !== replaces) this.onTheirWay.add(sent)
     const failure = await new Promise<Error | undefined>((resolve) => {
       run.cluster.after(this.behindLock(this.drawStoreMs()), () => {
+        this.onTheirWay.delete(sent)
         const outcome = this.commit(save, replaces)
         this.later(0, () => resolve(outcome))
       })
@@ -240,6 +246,18 @@ export class Visit implements Stay {
     if (random.chance(store.stallShare / 2)) await new Promise(() => undefined)
     await this.delay(MOST_STORE_MS)
     if (failure) throw failure
+  }
+
+  /** A session that gave up on such a write could not tell which of its saves is stored, and so what it may undo (U2). */
+  private requireEarlierWritesSettled(mark: string): void {
+    if (!this.isPlaying) return
+    const stored = this.traveller.stored?.mark ?? null
+    if ([...this.onTheirWay].some((earlier) => earlier.mark !== mark && earlier.replaces === stored))
+      this.run.fail(
+        'U2',
+        `a save of ${this.player} is sent while an earlier one can still take effect`,
+        this.server.number,
+      )
   }
 
   /** Returns the error that the store reports. Only a conflict tells whether it has stored the save. */
