@@ -12,6 +12,8 @@ import type { Host, Operator } from './operator.js'
 
 const COIN = 'sim:coin'
 const TAKE_OVER = { takeOverAfterMs: 300, takeOverSilentAfterMs: 300 } as const
+/** With take-over, a session would save its moves at once. */
+const NEVER_SAVING = { takeOverAfterMs: undefined, autosaveMs: undefined } as const
 /** No fault lasts so long. */
 const SPREAD_MS = 30_000
 
@@ -63,8 +65,7 @@ export class Customer {
   /** Logs in and stays. The stored save lacks the coins that are banked, although the members all have them. */
   async logIn(server: Host, banks = 0): Promise<void> {
     await this.operator.insist('U2', server, `a login of ${this.id}`, async (node) => {
-      // With take-over, a session would save its moves at once.
-      this.session = await this.open(node, { [COIN]: STARTING_ITEMS }, banks === 0 ? TAKE_OVER : {})
+      this.session = await this.open(node, { [COIN]: STARTING_ITEMS }, banks === 0 ? TAKE_OVER : NEVER_SAVING)
       if (banks === 0) return
       this.session.storage(this.id).insert(COIN, banks)
       await node.flush('STRONG', { timeoutMs: SPREAD_MS })
