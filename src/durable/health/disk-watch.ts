@@ -9,7 +9,7 @@ const COMPARE_EVERY_MS = 1_000
 const TOUCH_EVERY_MS = 1_000
 const MIB = 1024 * 1024
 
-/** It has the code of its base class, which released programs and clients already take for a reason to try again. */
+/** It has the code of its base class, which programs and clients take for a reason to try again. */
 export class DiskStalledError extends OverloadedError {}
 
 /** Whether the journal will take the write once the disk has space or answers. */

@@ -26,7 +26,7 @@ export interface SaveReconciliation {
   /**
    * The moves that were undone in the storages, summed by item. A positive amount was inserted and is the player's again,
    * and a negative one was taken and is back in its storage. The list is only for telling the player: it has at most 256
-   * entries, and may lack some if that server restarted during the reconciliation or runs version 0.3.0 or earlier.
+   * entries, and may lack some if that server restarted during the reconciliation.
    */
   readonly undone: readonly SaveCorrection[]
   /** The changes that were made to the inventory, or became debts, for moves that could not be undone. */

@@ -240,7 +240,7 @@ export class ServerHold {
         'client',
         found.missedGames,
         (names) =>
-          `has sessions of ${names} in another process that did not hold. Only live Java sessions with a store, from version 0.6.0 on, can`,
+          `has sessions of ${names} in another process that did not hold. Only live Java sessions with a store can`,
       ),
       ...aboutSaves(
         'unreconciled',

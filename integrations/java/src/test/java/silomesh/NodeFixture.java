@@ -84,7 +84,7 @@ abstract class NodeFixture {
         return client.call("withdraw", Map.of("storage", storage, "item", item, "amount", amount));
     }
 
-    static String codeOf(CompletableFuture<?> future) throws Exception {
+    String codeOf(CompletableFuture<?> future) throws Exception {
         try {
             return "succeeded with " + await(future);
         } catch (ExecutionException failure) {
