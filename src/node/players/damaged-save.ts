@@ -56,7 +56,7 @@ export async function confirmDamage(
   const missing = silent.filter((server) => stops.get(server)?.unsettled !== 0)
   if (missing.length > 0)
     throw new ConflictError(
-      `the save of ${scope} is damaged, and server ${missing.join(', ')} has not confirmed that it has no session or unreconciled move of that player. Start or retire that server; one that runs a version before 0.7.0 cannot confirm it`,
+      `the save of ${scope} is damaged, and server ${missing.join(', ')} has not confirmed that it has no session or unreconciled move of that player. Start or retire that server`,
     )
   return raw
 }
