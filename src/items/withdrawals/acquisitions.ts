@@ -171,6 +171,11 @@ export class Acquisitions {
         )
       // Beside a hopper the newest items are always unsaved, so a take waits only for as many as it has first seen.
       if (acceptsFewer && unsaved > 0 && seen && held >= subtractQuantities(seen[index]!, failing)) continue
+      // The move of items to their new name may arrive before the rename itself, and they then seem to be gone.
+      if (seen && settlement.entries.total(entry) < seen[index]! && !settlement.knowsNames) {
+        isComplete = false
+        continue
+      }
       const withinReach = subtractQuantities(settlement.withinReach(entry), failing)
       if (!acceptsFewer && withinReach < amount) return true
       if (withinReach > 0 && held < withinReach) isComplete = false

@@ -290,6 +290,10 @@ export class Settlement implements RowHolder {
     if (outcome && isNews && this.index.isOwn(withdrawal)) this.effects.add({ type: 'settled', withdrawal })
   }
 
+  get knowsNames(): boolean {
+    return this.conditions.knowsNames()
+  }
+
   /** Whether `run` or `takeEffects` would find anything. */
   get hasWork(): boolean {
     return this.dirty.size > 0 || this.deferred.areDue || !this.effects.isEmpty || this.rationing.hasWork
