@@ -78,7 +78,7 @@ t.test(
 
 t.test('the hour and the day are each compared with their own sample', async (t) => {
   const mesh = virtualMesh(t)
-  const a = await mesh.start('a')
+  const a = await mesh.start('a', { ledger: false })
   const { clock } = coreOf(a).environment
   const { ask, served } = await watch(mesh, a)
   // The node's own timers would make a virtual day slow, so only the clock that the samples read jumps.
@@ -138,7 +138,7 @@ t.test('items in transit count, and whatever is missing is named', async (t) => 
   const mesh = virtualMesh(t)
   const a = await mesh.start('a', { worlds: ['overworld'], ledger: {} })
   await mesh.start('b', { worlds: ['nether'], ledger: {} })
-  await mesh.start('c', { worlds: ['end'] })
+  await mesh.start('c', { worlds: ['end'], ledger: false })
   const { ask } = await watch(mesh, a)
   const anchor = (world: string) =>
     mesh.passUntil(
