@@ -131,8 +131,7 @@ export async function checkRemovedKeys(t: Test, release: Build, today: Build): P
   }
   const path = join(servers.directory, 'hub/config.json')
   await servers.command(release, 'init', '-c', 'released', '-s', 'hub', '-l', '127.0.0.1:0', '-d', 'hub')
-  const text = JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), rounds: true, ...removed })
-  writeFileSync(path, text)
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), rounds: true, ...removed }))
   /** Runs one command beside `silo-mesh up`, and returns its output and the server's log. */
   const beside = async (build: Build, ...words: string[]) => {
     const silo = (...more: string[]) => servers.command(build, ...more, '-d', 'hub')
@@ -142,9 +141,12 @@ export async function checkRemovedKeys(t: Test, release: Build, today: Build): P
     return { output, log: (await up).stderr.split('\n') }
   }
   await beside(release, 'storage', 'deposit', 'vault', COIN, '7')
+  // The first start has written its port into the file.
+  const text = readFileSync(path, 'utf8')
+  t.has(JSON.parse(text), removed)
 
   const { log, output } = await beside(today, 'storage', 'show', 'vault')
-  t.match(output, /game:coin +7/)
+  t.match(output, /game:coin\W+7\b/)
   const told = log.filter((line) => line.includes('config.json'))
   t.equal(told.length, 1)
   for (const key of Object.keys(removed)) t.match(told[0], key)
