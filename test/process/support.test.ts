@@ -123,7 +123,9 @@ for (const order of [
     const commands = {
       // A rollback of the withdrawals too would return the gems from the vault a second time.
       rollback: () => mine.run('rollback', '--by', 'ann', '--storage', 'mailbox:thief', ...intoMailbox),
-      restore: () => town.run('saves', 'restore', '--player', 'ann', '--to', evening, '--yes'),
+      // The three gems that she has fetched since the evening are an excess.
+      restore: () =>
+        town.run('saves', 'restore', '--player', 'ann', '--to', evening, '--accept-item', GEM, '--yes'),
     }
     for (const name of [...order, ...order]) await commands[name]()
     const plan = await commands.restore()
