@@ -177,7 +177,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [50308147445760, 'deals', 'a group ends a session whose own write is still under way'],
   [101416169046016, 'deals', 'a clock is set back during a session that precedes the restored save'],
   [132432624746496, 'deals', 'a clock before 1970 gives all lines of a server the same time'],
-  [96197103419392, 'deals', 'a clock is set back to a time within an earlier session of the player'],
+  [96197103419392, 'deals', 'a clock is set back into an earlier session; a deal meets a full ledger'],
   [91889087283200, 'deals', 'a server crashes while its saves pass a stalled ledger'],
   [88169172863940, 'mixed', "a stopped server's last frames arrive after a routed report to its successor"],
   [94941740302336, 'deals', 'a clock that is set back dates undos before their originals'],

@@ -38,7 +38,7 @@ export async function requireNothingToRestore(
   }
 }
 
-/** Notes the servers whose saves have given up waiting for their ledger, as G8 allows. */
+/** Notes the servers whose saves have gone ahead of a failed or stalled ledger, as G8 allows. */
 export function watchLedgerStalls(run: Run): void {
   const servers = new Set<string>()
   stalledServers.set(run, servers)

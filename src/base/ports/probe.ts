@@ -82,7 +82,7 @@ export interface ProbeEvents {
   foldBegun: { readonly partition: string; readonly last: string }
   /** Every known server holds the fold, which ends with the write `doneAt`: the former replicas are dropped. */
   foldReleased: { readonly partition: string; readonly last: string; readonly doneAt: number }
-  /** A save has given up waiting for its lines in the ledger, and no save waits until the next write succeeds. */
+  /** A write of the ledger has failed, or a save has given up waiting for its lines. No save waits until the next write succeeds. */
   ledgerStalled: { readonly waitingBytes: number }
   /** The mark of a checkpoint or a save was appended to the journal at `position`, and is not durable yet. */
   markBegun: { readonly mark: string; readonly position: number }
