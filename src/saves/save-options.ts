@@ -231,6 +231,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly isDescribed?: boolean | undefined
   /** @internal The session cannot see into the state, and stores it again under the version that it has loaded. */
   readonly isOpaque?: boolean | undefined
+  /** @internal Rejects with NotFoundError unless the stored save is one that this server's undo log continues. */
+  readonly isGuessed?: boolean | undefined
   /**
    * By default a login rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its worlds.
    * The first login chooses that store, unless another mesh has it. Stores without an identity are not checked. False is for servers
@@ -289,6 +291,7 @@ const NAMES: OptionNames<SessionOptions<unknown>> = {
   isLent: true,
   isDescribed: true,
   isOpaque: true,
+  isGuessed: true,
   onlyMeshStore: true,
   accept: true,
   timeoutMs: true,

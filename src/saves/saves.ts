@@ -225,10 +225,10 @@ export class Saves {
   awaitedWithScope(call: string, scope: CheckpointScope | readonly CheckpointScope[]): void {
     if (this.sessions.all.size === 0) return
     const session = this.sessions.all.get(scopeKeys(scope)[0]!)
-    if (!session?.isOpen || session.isInsideRun) return
+    if (!session?.isOpen || session.isPartOfRun([scope].flat()[0]!)) return
     throw new InvalidArgumentError(
       `${call}() has the scope of ${session.key} but is outside session.run(), so a save could fall between its write and ` +
-        "the game's side, and a crash would then double or lose the items. Use session.storage(), or call it inside session.run()",
+        "the game's side, and a crash would then double or lose the items. Use session.storage(), or call it inside session.run(), with the scope that its callback gets",
     )
   }
 

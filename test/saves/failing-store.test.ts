@@ -211,9 +211,15 @@ t.test('an awaited call with a scope is refused outside run', async (t) => {
       code: 'INVALID_ARGUMENT',
       message: new RegExp(`${name}\\(\\) has the scope of player:steve but is outside session\\.run`),
     })
-  t.equal(inVault(node), 9)
+  const meanwhile = session.run(async (own) => {
+    await mesh.sleep('a', 10)
+    await vault.take(DIAMOND, 1, { scope: own })
+    return own
+  })
+  await t.rejects(calls.take(), /outside session\.run/, 'also while another run is in flight')
+  await t.rejects(vault.take(DIAMOND, 1, { scope: await mesh.passUntil(meanwhile) }), /outside session\.run/)
   await mesh.passUntil(session.run(calls.take))
-  t.equal(inVault(node), 8)
+  t.equal(inVault(node), 7)
 })
 
 t.test('the errors of a mesh without a founder name the option found', async (t) => {

@@ -196,7 +196,8 @@ export class Keepers {
   /**
    * A player has inserted an item, or is about to take `taken` of it. With `preloadOnTake`, a take that lacks its rights preloads
    * a storage that no other server seems to use. The take does not wait for the other items. Only half of those come, because a
-   * crash locks them. The rest follows once the storage is being emptied, where each kind would otherwise cost a round trip.
+   * crash locks them. While the storage is being emptied, each kind would then cost a round trip, so a second preload
+   * fetches as much of every kind as those takes ask for.
    */
   played(partition: Partition, entry: EntryRow, taken: number, player: Player): void {
     const { environment, logger, preloadOnTake, withdrawals } = this.options
@@ -204,22 +205,25 @@ export class Keepers {
     const storage = partition.table.namespaceOf(entry)
     const nowMs = environment.clock.monotonicMs()
     const play = this.idleRightsOf(partition).played(storage, player, nowMs)
-    if (taken === 0 || play.stage === 'shared' || play.isWhole || storage.entries.size > PRELOADED_KINDS)
+    if (taken === 0 || play.stage === 'shared' || play.isEmptying || storage.entries.size > PRELOADED_KINDS)
       return
     const { escrow } = withdrawals(partition)
     const held = addQuantities(escrow.spendable(entry), escrow.withheld.from(entry))
     if (held >= taken) return
     const withinReach = escrow.withinReach(entry)
     if (held >= withinReach) return
-    const isEmptying = 2 * taken > withinReach && play.tookMost(entry, nowMs)
+    const isEmptying = taken > 1 && 2 * taken > withinReach && play.tookMost(entry, nowMs)
     if (play.stage === 'preloaded' && !isEmptying) return
     if (this.preloadsOnTake === MAX_PRELOADS_ON_TAKE || !this.mayMoveRights(partition)) return
     const keeper = this.soleKeeperOf(partition, storage)
     if (!keeper) return
     play.stage = 'preloaded'
-    play.isWhole = isEmptying
+    play.isEmptying = isEmptying
     this.preloadsOnTake += 1
-    const targets = preloadTargets(partition, storage, [keeper], (each) => !isEmptying && each !== entry)
+    const ofOthers = isEmptying ? taken : 0
+    const targets = preloadTargets(partition, storage, [keeper], (each) =>
+      each === entry ? Number.POSITIVE_INFINITY : ofOthers,
+    )
     this.borrow(partition, targets, undefined)
       .finally(() => this.preloadsOnTake--)
       .catch((error) =>

@@ -54,8 +54,11 @@ export function olderServersOf(core: NodeCore): OlderServer[] {
  * just been upgraded do not wait for each other, because each writes its new member cell before it is ready.
  */
 export function guardStart(core: NodeCore): () => boolean {
+  // A retired server that is started again, or a stranger, writes nothing into this mesh, and must hold nobody up.
+  const isMember = ({ serverId }: OlderServer) =>
+    core.directory.get(serverId) !== undefined && !core.view.hasDeparted(serverId)
   const failWaiters = () => {
-    const [older] = core.readiness.reached ? [] : olderServersOf(core)
+    const older = core.readiness.reached ? undefined : olderServersOf(core).find(isMember)
     if (!older) return
     const message = `${describeOlder(older)}. This server is not ready until that one is upgraded or stopped`
     core.readiness.fail(new LinkRefusedError('unsupported-version', message), false)
@@ -64,7 +67,7 @@ export function guardStart(core: NodeCore): () => boolean {
     if (reason === 'unsupported-version') failWaiters()
   })
   return () => {
-    if (findOlderServers(core).length === 0) return false
+    if (!findOlderServers(core).some(isMember)) return false
     failWaiters()
     return true
   }

@@ -65,11 +65,11 @@ export class LentStores {
     return store && (() => opaqueSession(store))
   }
 
-  /** The options that open a save through the store that other saves of its kind are in. */
+  /** The same through the store that other saves of its kind are in. That is a guess, since a game may keep this one anywhere. */
   ofOtherSessions(key: string): (() => SessionOptions<unknown>) | undefined {
     const [kind, id] = kindAndId(scopeOfKey(key))
     const shelf = this.shelves.get(kind)
-    return shelf && (() => opaqueSession({ ...shelf.of(id), ...shelf.tuning }))
+    return shelf && (() => ({ ...opaqueSession({ ...shelf.of(id), ...shelf.tuning }), isGuessed: true }))
   }
 }
 

@@ -1,4 +1,4 @@
-import { NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
+import { ConfigError, NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
 import { Deadline, holdsWithin, pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { CheckedSaveOptions, SessionOptions } from '../save-options.js'
@@ -76,10 +76,18 @@ export class OfflineReconciler {
 
   /** The save's own last session knows its store best, and the game knows it better than the sessions of other saves do. */
   private openerOf(key: string): OpenOffline | undefined {
-    const own = this.stores.ofLastSession(key)
-    if (!own && this.open) return this.open
-    const optionsOf = own ?? this.stores.ofOtherSessions(key)
-    return optionsOf && ((scope, lent) => this.saves.open(scope, { ...optionsOf(), ...lent }))
+    const through = (optionsOf: (() => SessionOptions<unknown>) | undefined): OpenOffline | undefined =>
+      optionsOf && ((scope, lent) => this.saves.open(scope, { ...optionsOf(), ...lent }))
+    const { open } = this
+    const own = through(this.stores.ofLastSession(key))
+    const guessed = through(this.stores.ofOtherSessions(key))
+    if (own || !open || !guessed) return own ?? open ?? guessed
+    // A game may describe its players, and open its worlds by hand.
+    return (scope, lent) =>
+      open(scope, lent).catch((error: unknown) => {
+        if (error instanceof ConfigError || error instanceof NotFoundError) return guessed(scope, lent)
+        throw error
+      })
   }
 
   /** What an operator can do about saves that remain unreconciled, if repeating the attempt is not enough. */

@@ -93,7 +93,7 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Runs an asynchronous operation together with its effect on the game, such as awaiting a withdrawal and then filling
    * the inventory. No snapshot is taken while it is in flight, so a save contains both halves or neither. The operation
-   * must not wait for `save`, `close` or another `run` of this session. Synchronous operations and `storage()` do not need it.
+   * passes the scope that it gets to its awaited calls, and must not wait for `save`, `close` or another `run` of this session. Synchronous operations and `storage()` do not need it.
    * @throws what the operation throws; ScopeClosedError, NotRunningError or OverloadedError without having called it
    */
   run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {

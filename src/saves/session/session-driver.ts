@@ -116,6 +116,8 @@ export class SessionDriver
   private change: { closed?: Error } | undefined
   /** Whether another login has asked for the save. */
   isWanted = false
+  private readonly scopesOfRuns = new Set<CheckpointScope>()
+  private runsOnStack = 0
   /** What every call of `close` returns. */
   closing: Promise<void> | undefined
 
@@ -310,7 +312,30 @@ export class SessionDriver
 
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
     if (typeof operation !== 'function') throw new InvalidArgumentError('session.run: a function expected')
-    return await this.gate.run(() => operation(this.scope))
+    // Each run has a scope of its own, by which its calls are told from those that the game makes meanwhile.
+    const scope = Object.freeze({ ...this.scope })
+    return await this.gate.run(async () => {
+      this.scopesOfRuns.add(scope)
+      try {
+        return await this.beginRun(() => operation(scope))
+      } finally {
+        this.scopesOfRuns.delete(scope)
+      }
+    })
+  }
+
+  private beginRun<Result>(operation: () => Result): Result {
+    this.runsOnStack += 1
+    try {
+      return operation()
+    } finally {
+      this.runsOnStack -= 1
+    }
+  }
+
+  /** Whether a call with this very object as its scope is part of a `run` that is in flight. */
+  isPartOfRun(scope: CheckpointScope): boolean {
+    return this.runsOnStack > 0 || this.scopesOfRuns.has(scope)
   }
 
   /** Takes the items of compensated withdrawals back from the inventory. */

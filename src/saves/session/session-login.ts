@@ -83,6 +83,7 @@ export class SessionLogin {
     const { game, key } = this.session
     const { release, signal } = eitherSignal(this.session.signal, options.signal)
     try {
+      if (options.isGuessed) await this.requireContinuedHere(signal)
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
       const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
@@ -109,6 +110,18 @@ export class SessionLogin {
     } finally {
       release()
     }
+  }
+
+  /** Loading any other save of the scope, such as a player's second character, would make moves final that the right one lacks. */
+  private async requireContinuedHere(signal: AbortSignal): Promise<void> {
+    const { log, serverId, storeLimiter } = this.parts
+    const { game, key } = this.session
+    const stored = await storeLimiter.take(() => game.read(signal), signal)
+    const marks = [markOfStored(stored, key), ...takeOverFactsOf(stored?.state, key).carried]
+    if (!marks.some((mark) => mark?.owner === serverId && log.hasMark(mark.checkpoint)))
+      throw new NotFoundError(
+        `the store of the other saves has none of ${key} that this server's moves follow. Load that save, or let the game pass saves with an open() to serveAdmin`,
+      )
   }
 
   /**

@@ -144,6 +144,20 @@ for (const amount of [1, 16])
     t.equal(Math.round((mesh.nowMs - sinceMs) / ROUND_TRIP_MS), 2)
   })
 
+for (const asked of [1, 16])
+  t.test(
+    `two quick takes of ${asked} of a unique item leave half of every stock with the keeper`,
+    async (t) => {
+      const { lobby, logIn, mesh, mine } = await network(t)
+      for (const item of [SWORD, 'game:bow', 'game:crown']) lobby.storage('vault').deposit(item, 1)
+      await mesh.pass(5_000)
+      const vault = (await logIn(mine, 'steve')).session.storage('vault')
+      for (const item of [SWORD, 'game:bow']) await mesh.passUntil(vault.take(item, asked))
+      await mesh.pass(2_000)
+      t.same([mine.storage('vault').takeable(kind(0)), wholeKinds(mine)], [32n, asked === 1 ? 0 : 1])
+    },
+  )
+
 t.test('a player who takes whole kinds at leisure leaves half of the others with the keeper', async (t) => {
   const { mesh, mine, logIn } = await network(t)
   const vault = (await logIn(mine, 'steve')).session.storage('vault')

@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import {
+  ConfigError,
   type ItemCounts,
   type MeshNode,
   memorySaves,
@@ -84,6 +85,32 @@ t.test('a correction that such a session cannot make stays a debt', async (t) =>
   await mesh.pass(5_000)
   const { session } = await logIn(town, 'mule')
   t.match(session.debts, [{ text: GEM, amount: -10n }])
+})
+
+t.test('another save of the same player is not taken for the one that lacks the moves', async (t) => {
+  const { banked, logIn, mesh, players, restart, zone } = await cheated(t)
+  await mesh.passUntil((await logIn(zone, 'ann')).session.close())
+  const second = await logIn(zone, 'ann', players.of('ann/2'))
+  second.items[GEM] = 5
+  second.session.storage('guild').insert(GEM, 5)
+  second.items['game:luck'] = Number.NaN
+  await mesh.pass(500)
+  const restarted = await restart()
+  await logIn(restarted, 'bob')
+  await mesh.pass(5_000)
+  t.equal(banked(), 5n, "only the mule's insertion is undone")
+  await logIn(restarted, 'ann', players.of('ann/2'))
+  await mesh.pass(1_000)
+  t.equal(banked(), 0n)
+})
+
+t.test("a game's open that does not know a save gives way to the lent store", async (t) => {
+  const { banked, logIn, mesh, restart } = await cheated(t)
+  const zone = await restart()
+  zone.saves.reconciler.lend(() => Promise.reject(new ConfigError('the game describes no such save')))
+  await logIn(zone, 'ann')
+  await mesh.pass(40_000)
+  t.equal(banked(), 0n)
 })
 
 const unlent: Record<string, (saves: ReturnType<typeof memorySaves>) => Options> = {

@@ -15,8 +15,8 @@ export class Play {
    * returns to an earlier stage, so the servers that share a chest do not pass all of it to and fro.
    */
   stage: 'begun' | 'preloaded' | 'shared' = 'begun'
-  /** Whether the preload has asked for all of every kind, and not for half. */
-  isWhole = false
+  /** Whether a preload has asked for more than half of every kind, which happens once. */
+  isEmptying = false
   private lastLargeTake: { readonly entry: EntryRow; readonly atMs: number } | undefined
   /** Those who have left are removed whenever another one joins. */
   private readonly players = new Set<Player>()
