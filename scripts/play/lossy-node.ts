@@ -27,26 +27,22 @@ export async function startLossyNode(directory: string) {
   let api = await serveGameApi(node, { port: 0, tokenFile })
   const seen = new Set<string>()
   let standing: ServerStanding = 'ready'
-  let refusesMachines = false
   let version: string | undefined
   const proxy = createServer(async (request, response) => {
     const body = await buffer(request)
     const id = `${request.url} ${body}`
     const isLost = /"sequence"|cursor=/.test(id) && !seen.has(id)
     seen.add(id)
-    const isRefused = refusesMachines && id.includes('"machine":')
     forward(api.url + request.url, { method: request.method, headers: request.headers }, (answer) => {
       if (isLost) answer.resume().on('end', () => response.destroy())
       else if (standing !== 'ready' && id.includes('"standing"'))
         void text(answer).then((json) => response.end(json.replaceAll('"ready"', `"${standing}"`)))
       else if (version && request.url!.startsWith('/v1/client?'))
         void text(answer).then((json) => response.end(JSON.stringify({ ...JSON.parse(json), version })))
-      else if (isRefused)
-        void text(answer).then((json) => response.end(json.replaceAll('MACHINE:', 'machine:')))
       else answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
     })
       .on('error', () => response.destroy())
-      .end(isRefused ? String(body).replaceAll('"machine":', '"MACHINE":') : body)
+      .end(body)
   })
   await once(proxy.listen(0, '127.0.0.1'), 'listening')
   return {
@@ -59,10 +55,6 @@ export async function startLossyNode(directory: string) {
     /** Makes the proxy greet clients as this version, or with undefined as the real one. */
     greetAs(next: string | undefined) {
       version = next
-    },
-    /** Makes the node refuse the field `machine`, as those before 0.10.0 do. */
-    refuseMachines() {
-      refusesMachines = true
     },
     /** The operations of all requests so far, of which a repeated one counts once. */
     operations: (): Record<string, unknown>[] =>

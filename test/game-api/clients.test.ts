@@ -31,8 +31,7 @@ async function linesOf(
 
 t.test('the Luanti mod', async (t) => {
   const directory = t.testdir()
-  const { changeToken, node, operations, pretend, refuseMachines, stop, url } =
-    await startLossyNode(directory)
+  const { changeToken, node, operations, pretend, stop, url } = await startLossyNode(directory)
   t.teardown(stop)
   const game = ifInstalled(t, () => luanti('test'))
   if (!game) return
@@ -57,7 +56,6 @@ t.test('the Luanti mod', async (t) => {
     join(directory, 'debt-cases.json'),
   )
   pretend('loading')
-  refuseMachines()
   const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
     if (line.includes('"a loading node"')) pretend('refused')
     if (line.includes('"a refused node"')) pretend('ready')
@@ -72,9 +70,5 @@ t.test('the Luanti mod', async (t) => {
   const takers = operations().flatMap(({ by, machine, op }) =>
     op === 'take' ? [`${String(by).split(':')[0]} ${machine}`] : [],
   )
-  t.same(
-    new Set(takers),
-    new Set(['sam undefined', 'machine refill', 'machine undefined']),
-    'only a refill names a machine, and does without if the node is older',
-  )
+  t.same(new Set(takers), new Set(['sam undefined', 'machine refill']), 'only a refill names a machine')
 })

@@ -9,6 +9,7 @@ import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.
 import { defineIn } from '../../define-in.js'
 import { LoopbackMesh } from '../../node/loopback-mesh.js'
 import { Bag, type Items } from '../../saves/carrier.js'
+import { SAVED_BY_HAND } from '../../saves/player.js'
 
 const program = new URL('../store-process.js', import.meta.url)
 const schema = `silo_saves_${process.pid}`
@@ -165,6 +166,7 @@ t.test('sessions on the table of earlier manuals', { skip: withoutPostgres }, as
         inventory: bag,
         apply: (saved) => Object.assign(bag.items, saved),
         snapshot: () => bag.items,
+        ...SAVED_BY_HAND,
         callbackTimeoutMs,
         timeoutMs: 120_000,
       },
