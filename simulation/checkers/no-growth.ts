@@ -116,7 +116,8 @@ export function noGrowth(run: Run): Checker {
           'CellTable',
         )
         for (const [place, size] of node ? census(coreOf(node)) : []) {
-          if (place.startsWith(NAMES_IN_LEDGER) || size <= mostOf(place) + (ofReports.get(place) ?? 0)) continue
+          if (place.startsWith(NAMES_IN_LEDGER) || size <= mostOf(place) + (ofReports.get(place) ?? 0))
+            continue
           const before = `${young.get(place) ?? 0} after ${youngLives}`
           run.fail('M1', `${name} keeps ${size} in ${place} after ${lives()} lives, and ${before}`, number)
         }

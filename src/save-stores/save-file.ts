@@ -14,11 +14,15 @@ import type { AnyStateStore } from './save-stores.js'
  * compare and swap. A file that holds the game's own JSON object, without a mark, loads as its state.
  * @throws InvalidArgumentError
  */
-export function saveFile(path: string): AnyStateStore<[]> {
+export function saveFile(path: string): AnyStateStore<[]> & {
+  /** As `SaveStore.comparesAndSwaps`. */
+  readonly comparesAndSwaps: false
+} {
   if (typeof path !== 'string' || path === '') throw new InvalidArgumentError('saveFile: a path expected')
   const disk = createRealDisk()
   const file = resolve(path)
   return {
+    comparesAndSwaps: false,
     async read<State>() {
       const bytes = await readSaveFile(disk, file)
       return bytes && (parseSaveFile(bytes, file) as StoredSave<State>)

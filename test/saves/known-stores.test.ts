@@ -116,6 +116,13 @@ t.test('a login needs no majority, and its store is recorded once there is one',
   t.same(known(), ['players: player on east'])
 })
 
+t.test('the first login of a lone server without a Raft group waits for none', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('alone', { found: false })
+  const options = { ...storeAt('players').of('steve'), ...plainInventory({}) }
+  await t.resolves(mesh.passUntil(node.saves.open(STEVE, options), { timeoutMs: 1_000 }))
+})
+
 t.test('a forgotten store returns only if a session still uses it', async (t) => {
   await using servers = await threeServers()
   const { east, hub, known, mesh, open, visit } = servers

@@ -4,6 +4,8 @@ import type { CheckedSaveOptions, SaveStore, SessionOptions } from '../save-opti
 
 /** The most ended sessions whose stores are kept. Beyond that, the oldest save waits for its next load. */
 const MAX_ENDED = 16_384
+/** The most stores of players, and of worlds, that are searched for a save. Beyond that, the one with the oldest login goes. */
+const MAX_SHELVES = 16
 
 /** The place of one save in a store that has many. */
 interface Shelved {
@@ -36,17 +38,19 @@ type Tuning = ReturnType<typeof tuningOf>
 export class LentStores {
   /** By scope, the store of a session that has left its save unreconciled. The next clean end removes it. */
   private readonly ofEnded = new Map<string, SaveStore<unknown> & Tuning>()
-  /** For players and for worlds, the store of all their saves, which also has those of earlier runs. */
-  private readonly shelves = new Map<string, Pick<Shelved, 'of'> & { readonly tuning: Tuning }>()
+  /** The stores that have many saves, and so also those of earlier runs. */
+  private readonly shelves = {
+    player: new Map<Shelved['of'], Tuning>(),
+    world: new Map<Shelved['of'], Tuning>(),
+  }
 
-  /** Notes a login, and returns whether it is the first to show the store of all players, or of all worlds. */
+  /** Notes a login, and returns whether it is the first to show its store of many saves. */
   opened(scope: CheckpointScope, options: CheckedSaveOptions): boolean {
     const shelved = (options.write as { [SHELVED]?: Shelved })[SHELVED]
     const [kind, id] = kindAndId(scope)
-    // Any other save with the same id might be that of another player, or an older copy.
-    if (!options.onlyMeshStore || shelved?.read !== options.read || shelved.id !== id) return false
-    const isFirst = !this.shelves.has(kind)
-    this.shelves.set(kind, { of: shelved.of, tuning: tuningOf(options) })
+    if (shelved?.read !== options.read || shelved.id !== id) return false
+    const isFirst = !this.shelves[kind].has(shelved.of)
+    remember(this.shelves[kind], shelved.of, tuningOf(options), MAX_SHELVES)
     return isFirst
   }
 
@@ -65,15 +69,17 @@ export class LentStores {
     return store && (() => opaqueSession(store))
   }
 
-  /** The same through the store that other saves of its kind are in. That is a guess, since a game may keep this one anywhere. */
-  ofOtherSessions(key: string): (() => SessionOptions<unknown>) | undefined {
+  /** The same through each store that other saves of its kind are in. Those are guesses, since a game may keep this one anywhere. */
+  ofOtherSessions(key: string): (() => SessionOptions<unknown>)[] {
     const [kind, id] = kindAndId(scopeOfKey(key))
-    const shelf = this.shelves.get(kind)
-    return shelf && (() => ({ ...opaqueSession({ ...shelf.of(id), ...shelf.tuning }), isGuessed: true }))
+    return [...this.shelves[kind]].map(([of, tuning]) => () => ({
+      ...opaqueSession({ ...of(id), ...tuning }),
+      isGuessed: true,
+    }))
   }
 }
 
-function kindAndId(scope: CheckpointScope): [kind: string, id: string] {
+function kindAndId(scope: CheckpointScope): [kind: 'player' | 'world', id: string] {
   return 'player' in scope ? ['player', scope.player] : ['world', scope.world]
 }
 

@@ -76,18 +76,14 @@ export class OfflineReconciler {
 
   /** The save's own last session knows its store best, and the game knows it better than the sessions of other saves do. */
   private openerOf(key: string): OpenOffline | undefined {
-    const through = (optionsOf: (() => SessionOptions<unknown>) | undefined): OpenOffline | undefined =>
-      optionsOf && ((scope, lent) => this.saves.open(scope, { ...optionsOf(), ...lent }))
-    const { open } = this
-    const own = through(this.stores.ofLastSession(key))
-    const guessed = through(this.stores.ofOtherSessions(key))
-    if (own || !open || !guessed) return own ?? open ?? guessed
-    // A game may describe its players, and open its worlds by hand.
-    return (scope, lent) =>
-      open(scope, lent).catch((error: unknown) => {
-        if (error instanceof ConfigError || error instanceof NotFoundError) return guessed(scope, lent)
-        throw error
-      })
+    const through =
+      (optionsOf: () => SessionOptions<unknown>): OpenOffline =>
+      (scope, lent) =>
+        this.saves.open(scope, { ...optionsOf(), ...lent })
+    const own = this.stores.ofLastSession(key)
+    if (own) return through(own)
+    const openers = [this.open ?? [], this.stores.ofOtherSessions(key).map(through)].flat()
+    return openers.length > 0 ? openers.reduce(orElse) : undefined
   }
 
   /** What an operator can do about saves that remain unreconciled, if repeating the attempt is not enough. */
@@ -248,4 +244,13 @@ export class OfflineReconciler {
       deadline.dispose()
     }
   }
+}
+
+/** Goes on to the next way of opening a save if the first does not know it, as when a game describes its players but not its worlds. */
+function orElse(first: OpenOffline, next: OpenOffline): OpenOffline {
+  return (scope, options) =>
+    first(scope, options).catch((error: unknown) => {
+      if (error instanceof ConfigError || error instanceof NotFoundError) return next(scope, options)
+      throw error
+    })
 }

@@ -120,7 +120,7 @@ export class SessionLogin {
     const marks = [markOfStored(stored, key), ...takeOverFactsOf(stored?.state, key).carried]
     if (!marks.some((mark) => mark?.owner === serverId && log.hasMark(mark.checkpoint)))
       throw new NotFoundError(
-        `the store of the other saves has none of ${key} that this server's moves follow. Load that save, or let the game pass saves with an open() to serveAdmin`,
+        `no store that a login has shown has the save of ${key} which this server's moves follow; it may be in another or a former one. Load that save, or let the game pass saves with an open() to serveAdmin`,
       )
   }
 

@@ -172,8 +172,8 @@ export class StoreAdmission {
       throw new SaveCallbackError(
         `the save of ${scope} cannot be loaded yet: the mesh was restored, and this server has not learnt from the Raft group which store of saves is the restored one; try again`,
       )
-    // A peer may be founding the group just now. A mesh that never has one waits only once.
-    if (isNew && onlyMeshStore && !this.hasAwaitedGroup) {
+    // A peer may be founding the group just now. A mesh that never has one waits only once, and a lone server not at all.
+    if (isNew && onlyMeshStore && !this.hasAwaitedGroup && this.parts.heardServers().length > 0) {
       await until(expectsGroup)
       this.hasAwaitedGroup ||= !wait.signal.aborted
     }

@@ -154,7 +154,7 @@ t.test('sessions on the table of earlier manuals', { skip: withoutPostgres }, as
   t.teardown(() => pool.query(`drop schema ${schema} cascade`).finally(() => pool.end()))
   await t.rejects(players.of('alex').read(), { code: 'SAVE_DAMAGED' })
   const mesh = new LoopbackMesh(t)
-  const hub = await mesh.start('hub')
+  const hub = await mesh.start('hub', { found: true })
   const game = await mesh.start('game', { peers: [hub.address] })
   await game.ready
   const login = async (node: MeshNode, callbackTimeoutMs = 60_000) => {

@@ -113,10 +113,17 @@ t.test("a game's open that does not know a save gives way to the lent store", as
   t.equal(banked(), 0n)
 })
 
+t.test('each store that a login has shown is searched', async (t) => {
+  const { banked, logIn, mesh, restart } = await cheated(t)
+  const zone = await restart()
+  await Promise.all([logIn(zone, 'ann'), logIn(zone, 'bob', memorySaves().of('bob'))])
+  await mesh.pass(5_000)
+  t.equal(banked(), 0n)
+})
+
 const unlent: Record<string, (saves: ReturnType<typeof memorySaves>) => Options> = {
   'whose read is wrapped': (saves) => ({ read: (context) => saves.of('ann').read(context) }),
   'that names its saves otherwise': (saves) => saves.of('realm/ann'),
-  'that is one of several': () => ({ onlyMeshStore: false }),
 }
 
 for (const [what, optionsOf] of Object.entries(unlent))

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 /** What a client has to survive: its game's executor and listeners, a twin, a new token, and a node that hangs. */
 final class HostTest extends NodeFixture {
     private static final Item COAL = Item.of("minecraft:coal");
-    private static final String GREETING = "{\"sequence\":1,\"serverId\":\"a\",\"clusterId\":\"c\"}";
+    private static final String GREETING = "{\"sequence\":1,\"serverId\":\"a\",\"version\":\"1.0.0\",\"clusterId\":\"c\"}";
 
     @Test
     void refusingExecutor() throws Exception {
