@@ -176,6 +176,14 @@ t.test('an abort ends a read that hangs, and the scope can be opened again', asy
   t.equal((await world.login(world.game)).diamonds, 64)
 })
 
+t.test('the scope that a run has got is refused once its session has ended', async (t) => {
+  await using world = await twoServers()
+  const { game, login } = world
+  const scope = await (await login(game)).session.run((given) => given)
+  await login(game)
+  t.throws(() => game.storage('vault').deposit(DIAMOND, 1, { scope }), { code: 'SCOPE_CLOSED' })
+})
+
 t.test('a second login on the same server replaces the first', async (t) => {
   await using world = await twoServers()
   const first = await world.login(world.game)

@@ -25,13 +25,22 @@ export class ScopeFence {
   private readonly open = new Map<string, ScopeGuard | undefined>()
   /** The `scope` objects of ended sessions, which stay refused when a later session opens the same scope. */
   private readonly revoked = new WeakSet<CheckpointScope>()
+  /** The session's own object, for each copy of it. */
+  private readonly originals = new WeakMap<CheckpointScope, CheckpointScope>()
 
   isOpen(key: string): boolean {
     return this.open.has(key)
   }
 
   isRevoked(scope: CheckpointScope): boolean {
-    return this.revoked.has(scope)
+    return this.revoked.has(this.originals.get(scope) ?? scope)
+  }
+
+  /** Returns another object for the scope of a session, which is revoked together with it. */
+  copyOf(scope: CheckpointScope): CheckpointScope {
+    const copy = Object.freeze({ ...scope })
+    this.originals.set(copy, scope)
+    return copy
   }
 
   guardOf(key: string): ScopeGuard | undefined {

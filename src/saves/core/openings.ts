@@ -88,6 +88,19 @@ export function withLogout({ entries, id }: Openings, nowMs: number): Openings {
   }
 }
 
+/** Whether this replica had the save at that time, by its own clock, and has closed it since. */
+export function showsLogoutAfter(
+  openings: Openings | undefined,
+  replica: ReplicaId,
+  timeMs: number,
+): boolean {
+  const tag = replicaTag(replica)
+  const atMs = wholeMs(timeMs)
+  return (openings?.entries ?? []).some(
+    (each) => each.replica === tag && each.sinceMs <= atMs && atMs <= (each.untilMs ?? -1),
+  )
+}
+
 /** The processes that may have moved items for a save between two of its states. Undefined if the list does not reach back so far. */
 export function openingsBetween(
   earlier: Openings | undefined,

@@ -59,7 +59,7 @@ export class LentStores {
     remember(this.ofEnded, key, { comparesAndSwaps, read, write, ...tuningOf(options) }, MAX_ENDED)
   }
 
-  reconciled(key: string): void {
+  forget(key: string): void {
     this.ofEnded.delete(key)
   }
 

@@ -1,4 +1,4 @@
-import { ConfigError, NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
+import { NotFoundError, SaveCallbackError, SaveInUseError } from '../../base/model/errors.js'
 import { Deadline, holdsWithin, pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { CheckedSaveOptions, SessionOptions } from '../save-options.js'
@@ -66,8 +66,8 @@ export class OfflineReconciler {
 
   /** A session that has written its save has ended. */
   ended(key: string, options: CheckedSaveOptions): void {
-    if (!this.parts.log.isUnreconciled(key)) this.stores.reconciled(key)
-    else if (!options.isLent && !options.isDescribed) this.stores.stranded(key, options)
+    if (options.isDescribed || !this.parts.log.isUnreconciled(key)) this.stores.forget(key)
+    else if (!options.isLent) this.stores.stranded(key, options)
   }
 
   canOpen(scope: string): boolean {
@@ -246,11 +246,16 @@ export class OfflineReconciler {
   }
 }
 
-/** Goes on to the next way of opening a save if the first does not know it, as when a game describes its players but not its worlds. */
+/**
+ * Goes on to the next way of opening a save if the first fails, as when a game describes its players but not its worlds, or one
+ * table is away. If both fail, an error that is worth a retry goes before one that only says that the save is not there.
+ */
 function orElse(first: OpenOffline, next: OpenOffline): OpenOffline {
   return (scope, options) =>
     first(scope, options).catch((error: unknown) => {
-      if (error instanceof ConfigError || error instanceof NotFoundError) return next(scope, options)
-      throw error
+      if (error instanceof SaveInUseError || options.signal.aborted) throw error
+      return next(scope, options).catch((later: unknown) => {
+        throw later instanceof NotFoundError ? error : later
+      })
     })
 }

@@ -313,7 +313,7 @@ export class SessionDriver
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
     if (typeof operation !== 'function') throw new InvalidArgumentError('session.run: a function expected')
     // Each run has a scope of its own, by which its calls are told from those that the game makes meanwhile.
-    const scope = Object.freeze({ ...this.scope })
+    const scope = this.parts.log.fence.copyOf(this.scope)
     return await this.gate.run(async () => {
       this.scopesOfRuns.add(scope)
       try {

@@ -6,9 +6,17 @@ import {
 } from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
+import { isSameCheckpoint } from '../../durable/checkpoints/mark.js'
 import { correctionsOf } from '../core/handover.js'
+import { showsLogoutAfter } from '../core/openings.js'
 import type { SaveCorrection } from '../core/save-correction.js'
-import { gameVersionOf, type SaveDebt, takeOverFactsOf, unwrapState } from '../core/save-envelope.js'
+import {
+  gameVersionOf,
+  openingsOf,
+  type SaveDebt,
+  takeOverFactsOf,
+  unwrapState,
+} from '../core/save-envelope.js'
 import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
@@ -114,11 +122,18 @@ export class SessionLogin {
 
   /** Loading any other save of the scope, such as a player's second character, would make moves final that the right one lacks. */
   private async requireContinuedHere(signal: AbortSignal): Promise<void> {
-    const { log, serverId, storeLimiter } = this.parts
+    const { log, replica, serverId, storeLimiter } = this.parts
     const { game, key } = this.session
     const stored = await storeLimiter.take(() => game.read(signal), signal)
+    const kept = log.keptMarks(key)
     const marks = [markOfStored(stored, key), ...takeOverFactsOf(stored?.state, key).carried]
-    if (!marks.some((mark) => mark?.owner === serverId && log.hasMark(mark.checkpoint)))
+    const hasKeptMark = marks.some(
+      (mark) => mark?.owner === serverId && kept.some((each) => isSameCheckpoint(each, mark.checkpoint)),
+    )
+    // A crash may have hidden that the logout was stored, and the player has gone on elsewhere.
+    const [move] = kept[0] ? log.since(key, kept[0]) : []
+    const hasLoggedOut = move && showsLogoutAfter(openingsOf(stored?.state), replica(), move.madeAtMs)
+    if (!hasKeptMark && !hasLoggedOut)
       throw new NotFoundError(
         `no store that a login has shown has the save of ${key} which this server's moves follow; it may be in another or a former one. Load that save, or let the game pass saves with an open() to serveAdmin`,
       )

@@ -9,6 +9,7 @@ import {
   type SessionOptions,
 } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { linkedSaves, memoryTable } from '../../../src/save-stores/memory-saves.js'
 import { TestMesh } from '../../../src/testing.js'
 import { warningsOf } from '../carrier.js'
 
@@ -113,11 +114,35 @@ t.test("a game's open that does not know a save gives way to the lent store", as
   t.equal(banked(), 0n)
 })
 
-t.test('each store that a login has shown is searched', async (t) => {
+t.test('an insertion is freed if a crash has hidden the logout that stored it', async (t) => {
+  const { logIn, mesh, players, restart, town, zone } = await cheated(t)
+  const { write: store } = players.of('ann')
+  const write: Options['write'] = (save, context) =>
+    store(save, context).then(() => save.mark.includes(':closed:') && new Promise(() => {}))
+  const ann = await logIn(zone, 'ann', { write })
+  await mesh.pass(100)
+  ann.items[GEM] = 5
+  ann.session.storage('guild').insert(GEM, 5)
+  ann.session.close().catch(() => undefined)
+  await mesh.pass(1_000)
+  const restarted = await restart()
+  await logIn(town, 'ann')
+  await logIn(restarted, 'bob')
+  await mesh.pass(5_000)
+  t.equal((await mesh.passUntil(town.storage('guild').take(GEM, 15))).amount, 5n)
+})
+
+t.test('each store that a login has shown is searched, although the first is away', async (t) => {
   const { banked, logIn, mesh, restart } = await cheated(t)
   const zone = await restart()
-  await Promise.all([logIn(zone, 'ann'), logIn(zone, 'bob', memorySaves().of('bob'))])
-  await mesh.pass(5_000)
+  const other = memoryTable()
+  let isAway = false
+  const link = async <Result>(statement: () => Result) =>
+    isAway ? Promise.reject(new Error('away')) : statement()
+  await logIn(zone, 'bob', linkedSaves(other, link, {}).of('bob'))
+  isAway = true
+  await logIn(zone, 'ann')
+  await mesh.pass(35_000)
   t.equal(banked(), 0n)
 })
 
