@@ -104,7 +104,8 @@ t.test('a plan warns of what a rollback of the withdrawals would return a second
     await session.storage('vault').take('a:gem', 4)
     delete items[lost]
     await session.close()
-    return (await run(['saves', 'restore', '--player', player, '--to', earlier!.id, '--yes'])).stderr
+    const restore = ['saves', 'restore', '--player', player, '--to', earlier!.id, '--yes']
+    return (await run([...restore, '--accept-item', lost])).stderr
   }
   const warning = /rollback of those withdrawals returns it a second time/
   t.notMatch(await planAfter('bob', 'a:gold'), warning)
@@ -203,5 +204,5 @@ t.test('a restore offers a pattern first, and returns the excess only with conse
   t.match(await run([...restore, '--pattern', 'game:sword']), { stdout: /gained since.*game:brick\W+16/s })
   t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 0, 'game:brick': 16 })
   t.match(await run([...restore, '--accept-doubling']), { stderr: /64 game:stone return beyond/ })
-  t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 64 })
+  t.same(await storedItems(store, 'ann'), { 'game:sword': 1, 'game:stone': 64, 'game:brick': 0 })
 })

@@ -49,7 +49,7 @@ t.test('stolen gold ends with its owner, and exists once', async (t) => {
     return {
       rollBack: () =>
         run(`rollback --by steve${n} --storage bank${n} --since ${since} --into mailbox${n} --yes`),
-      restore: () => run(`saves restore --player steve${n} --to ${earlier} --yes`),
+      restore: (consent = '') => run(`saves restore --player steve${n} --to ${earlier} --yes${consent}`),
       async check(what: string) {
         const carried = async (player: string) => (await storedItems(store, `${player}${n}`))[GOLD] ?? 0
         const stored = (id: string) => Number(node.storage(`${id}${n}`).quantity(GOLD))
@@ -96,7 +96,8 @@ t.test('stolen gold ends with its owner, and exists once', async (t) => {
   await visit('mallory5', ['get', 240], ['take', 50, 'bank5'], ['insert', 290, 'stash5'])
   await run(`storage withdraw stash5 ${GOLD} 50`)
   await run(`storage deposit bank5 ${GOLD} 50`)
-  await steps.restore()
+  // What the victim's account has fetched and then handed over is an excess.
+  await steps.restore(` --accept-item ${GOLD}`)
   await run(`storage withdraw stash5 ${GOLD} 240`)
   await run(`saves take --player steve5 ${GOLD} 200 --into bank5`)
   await steps.check('both accounts have raided the bank, and the thief has banked all loot together')

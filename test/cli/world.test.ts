@@ -150,7 +150,10 @@ for (const kind of ['disposable', 'memory-only'])
     const one = await serveNode(t, { serverId: 'one', found: true })
     const host = { peers: [one.node.address], worlds: ['nether'] }
     await (await serveNode(t, { serverId: 'two', role: 'member', ...host })).node.ready
-    const options = kind === 'disposable' ? { disposable: true, dataDir: await temporaryDirectory(t) } : {}
+    const options =
+      kind === 'disposable'
+        ? { disposable: true, dataDir: await temporaryDirectory(t) }
+        : { durability: 'memory' as const }
     const match = await MeshNode.start({ ...common, serverId: 'match', ...host, ...options })
     await until(() => one.node.worlds.otherHosts('nether').length, { is: 2 })
     t.match(await silo(['members', 'retire', 'two', ...one.words], TERMINAL), {

@@ -120,12 +120,13 @@ for (const order of [
     await town.visit('accomplice', [['pick-up', sword(4, 6), 1]])
 
     const intoMailbox = ['--into', 'mailbox:ann', '--since', robbery, '--yes']
+    // The three gems that she has fetched since the evening are an excess, which the first restore returns.
+    const excess = ['--accept-item', GEM]
     const commands = {
       // A rollback of the withdrawals too would return the gems from the vault a second time.
       rollback: () => mine.run('rollback', '--by', 'ann', '--storage', 'mailbox:thief', ...intoMailbox),
-      // The three gems that she has fetched since the evening are an excess.
       restore: () =>
-        town.run('saves', 'restore', '--player', 'ann', '--to', evening, '--accept-item', GEM, '--yes'),
+        town.run('saves', 'restore', '--player', 'ann', '--to', evening, ...excess.splice(0), '--yes'),
     }
     for (const name of [...order, ...order]) await commands[name]()
     const plan = await commands.restore()

@@ -31,8 +31,10 @@ const admits = (server: Server) =>
     () => false,
   )
 
-async function followAdvice(server: Server, dataDir: string) {
-  const words = /`silo-mesh (saves [^`]*)`/.exec(String(await visit(server).catch(String)))![1]!.split(' ')
+async function followAdvice(server: Server, dataDir: string, player?: string) {
+  const words = /`silo-mesh (saves [^`]*)`/
+    .exec(String(await visit(server, player).catch(String)))![1]!
+    .split(' ')
   return silo([...words, '--yes', '-d', dataDir])
 }
 
@@ -215,6 +217,7 @@ t.test('a merge of two realms names each player whose second save stays behind',
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: unknown, message: string) => void warnings.push(message) }
   const east = await start('east', { clusterId: 'east', logger, player, saves: join(root, 'east-saves') })
+  await followAdvice(east, join(root, 'east'), 'bob')
   for (const id of ['bob', 'ann', 'bob', 'eve', 'new']) await visit(east, id)
   t.match(
     warnings.filter((text) => text.includes('stays behind')),
