@@ -51,6 +51,8 @@ export interface LocalFacts extends StoreMemory {
   /** Whether the server has never been part of its mesh before this start. */
   readonly isNew: boolean
   readonly choice: StoreChoice | undefined
+  /** The choice for the other kind of saves, since players and worlds may share a store. */
+  readonly otherChoice?: StoreChoice | undefined
   /** The store in which this process has found the name of a mesh, and the seal with which it did. */
   readonly claimed: StoreChoice | undefined
   readonly disagreement: Disagreement | undefined
@@ -217,7 +219,8 @@ function whyNotChoose(
       ? `that store belongs to another mesh of the same name, or is a former one of this mesh, and ${kept}`
       : `that store belongs to the mesh ${mesh}, and ${kept}`
   }
-  if (mesh !== null) return `that store belongs to ${describeMesh(mesh, clusterId)}`
+  const isOwn = mesh === clusterId && isChosen(store.identity, { ...known, choice: known.otherChoice })
+  if (mesh !== null && !isOwn) return `that store belongs to ${describeMesh(mesh, clusterId)}`
   // Servers that were assembled by hand choose nothing, but the mesh knows their stores.
   const [first] = others
   if (!first || store.hasFormer || others.some(({ id }) => id === store.identity)) return undefined

@@ -146,6 +146,7 @@ export class StoreAdmission {
       hasGroup: parts.expectsGroup(),
       isNew: parts.isNew,
       choice: known.choiceOf(load.holds),
+      otherChoice: known.choiceOf(load.holds === 'player' ? 'world' : 'player'),
       claimed: this.claimed.get(load.holds),
       disagreement: this.comparison.disagreement,
       isAllowedFormer: (identity: string) => known.isAllowedFormer(identity),
