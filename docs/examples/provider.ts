@@ -3,7 +3,7 @@ import { createSyncProvider, type SyncProvider } from 'silo-mesh'
 
 /** This function depends only on `SyncProvider`, so it runs on every backend. */
 async function sell(provider: SyncProvider, lot: string): Promise<void> {
-  const number = await provider.incrementCounter('sales', 1, { level: 'STRONG' })
+  const number = await provider.incrementCounter('sales', 1)
   await provider.executeAtomic(`auction:${lot}`, async () => {
     // A lock's holder has what the earlier holders wrote, whichever server they were on.
     if (await provider.getState(`sold:${lot}`)) return
@@ -17,7 +17,7 @@ const provider = createSyncProvider({ clusterId: 'skyblock', localServer, backen
 await provider.connect(localServer)
 provider.subscribe({ types: ['custom:sold'], onEvent: (event) => log('sold:', event.entityId) })
 await Promise.all([sell(provider, 'sword'), sell(provider, 'sword'), sell(provider, 'shield')])
-log('sales:', await provider.incrementCounter('sales', 0, { level: 'STRONG' }))
+log('sales:', await provider.incrementCounter('sales', 0))
 
 // Storages belong to the node behind the provider.
 provider.node.storage('vault').deposit('minecraft:diamond', 100)

@@ -446,6 +446,7 @@ export const EXPECTED = {
     'RAFT-21': 'must occur',
     'RAFT-22': 'must occur',
     'RAFT-23': 'must occur',
+    'RAFT-25': 'must occur',
   } satisfies Record<string, Expectation>,
 } as const
 

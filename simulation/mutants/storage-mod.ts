@@ -9,6 +9,7 @@ import { RegistryMirror } from '../../src/game-files/registries/registry-mirror.
 import { SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
 import { NamedSubscribers, SUBSCRIBER_KEPT_MS } from '../../src/items/events/named-subscribers.js'
 import { coreOf } from '../../src/node/internals.js'
+import { Counters } from '../../src/node/provider/counters.js'
 import { MeshSyncProvider } from '../../src/node/provider/mesh-sync-provider.js'
 import type { Mutant } from './mutant.js'
 
@@ -130,6 +131,32 @@ const incrementLost: Mutant = {
   },
 }
 
+const weakByDefault: Mutant = {
+  ...OF_THE_MOD,
+  name: 'a-counter-is-eventual-by-default',
+  invariant: 'X9',
+  apply(run) {
+    run.override(MeshSyncProvider.prototype, 'incrementCounter', (original) => {
+      return function (key, delta, options) {
+        return original.call(this, key, delta, { level: 'EVENTUAL', ...options })
+      }
+    })
+  },
+}
+
+const twoCounters: Mutant = {
+  ...OF_THE_MOD,
+  name: 'a-key-names-two-counters',
+  invariant: 'X9',
+  apply(run) {
+    run.override(Counters.prototype, 'addWeakly', (original) => {
+      return function (key, delta) {
+        return original.call(this, `weak ${key}`, delta)
+      }
+    })
+  },
+}
+
 const firstListExcludes: Mutant = {
   ...OF_THE_MOD,
   name: 'a-first-list-is-a-blacklist',
@@ -216,6 +243,8 @@ export const storageModMutants: readonly Mutant[] = [
   listenerExpires,
   batchSkipsLevel,
   incrementLost,
+  weakByDefault,
+  twoCounters,
   firstListExcludes,
   hoppersDoNotWait,
   staleRenameConverts,

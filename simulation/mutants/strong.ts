@@ -1,3 +1,4 @@
+import { LockCleanup } from '../../src/consensus/group/lock-cleanup.js'
 import { type Interruptions, LockRecords } from '../../src/consensus/group/lock-records.js'
 import { Locks } from '../../src/consensus/group/locks.js'
 import type { RaftTransport } from '../../src/consensus/group/raft-transport.js'
@@ -96,6 +97,21 @@ const lockWithoutWrites: Mutant = {
   workload: 'lock-hunt',
   apply(run) {
     run.override(WritesUnderLocks.prototype, 'has', () => () => true)
+  },
+}
+
+const releaseNotAwaited: Mutant = {
+  name: 'a-lock-resolves-without-its-release',
+  invariant: 'RAFT-25',
+  withinSeeds: 40,
+  workload: 'lock-hunt',
+  apply(run) {
+    run.override(LockCleanup.prototype, 'remove', (original) => {
+      return function (waiter) {
+        waiter.onReleased?.(true)
+        return original.call(this, waiter)
+      }
+    })
   },
 }
 
@@ -230,6 +246,7 @@ export const strongMutants: readonly Mutant[] = [
   lockWithoutFencing,
   lockWithoutQueue,
   lockWithoutWrites,
+  releaseNotAwaited,
   onlyNextHolderIsWarned,
   staleTailStays,
   deletionWithoutALook,

@@ -70,6 +70,16 @@ export class StrongHistory {
     readonly group: string
     readonly token: bigint
   }[] = []
+  /** The writes under locks, until their calls reject. */
+  readonly promisedWrites = new Set<{
+    readonly key: string
+    readonly holder: number
+    readonly group: string
+    readonly token: bigint
+    isResolved: boolean
+    /** A later holder that has run without the write. */
+    missedBy?: string
+  }>()
   /** By lock, the last holder that wrote shared state under it. */
   readonly lockWrites = new Map<
     string,

@@ -301,6 +301,7 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
   const operation = async (held: Lock) => {
     act('granted', held)
     requireEarlierWrite(asked, key, held)
+    noteMissedWrites(asked, key, held)
     for (let step = 0; step < steps && !held.signal.aborted; step++) {
       await new Promise<void>((resolve) => {
         process?.schedule(LOCK_STEP_MS * 1000, EventKind.harness, resolve)
@@ -312,13 +313,43 @@ export function lock(asked: Asked, key: string, steps: number, timeoutMs = LOCK_
     node.state.set(writeOf(holder), new Uint8Array(1))
     const write = { holder, group: inspect(node).strongGroup, token: held.fencingToken }
     run.strong.lockWrites.set(key, write)
+    run.strong.promisedWrites.add({ ...write, key, isResolved: false })
     if (!held.signal.aborted) run.strong.heldWrites.push({ ...write, key, server: server.number })
   }
   const promise = node.locks.executeAtomic(key, operation, { timeoutMs })
   run.ask(server, `lock ${key}`, promise, (error) => {
     if (error !== undefined && !hasCode(error, LOCK_REFUSALS))
       run.fail('O2', `lock ${key}: ${textOf(error)}`, server.number)
+    const write = [...run.strong.promisedWrites].find((each) => each.holder === holder)
+    if (write && error === undefined) write.isResolved = true
+    else if (write) run.strong.promisedWrites.delete(write)
+    requireResolvedWrites(run)
   })
+}
+
+/** A holder that is warned may lack earlier writes, but only those of calls that do not resolve. */
+function noteMissedWrites({ node, run, server }: Asked, key: string, held: Lock): void {
+  const group = inspect(node).strongGroup
+  for (const write of run.strong.promisedWrites) {
+    const isEarlier = write.key === key && write.group === group && write.token < held.fencingToken
+    if (isEarlier && node.state.get(writeOf(write.holder)) === undefined) write.missedBy = server.name
+  }
+  requireResolvedWrites(run)
+}
+
+/** No holder runs without the write of a call that has resolved, whichever of the two comes first (RAFT-25). */
+function requireResolvedWrites(run: Run): void {
+  if (losesStrongKeys(run.options) || mayLoseWrites(run)) return
+  for (const { holder, isResolved, key, missedBy } of run.strong.promisedWrites) {
+    if (!isResolved) continue
+    run.checked('RAFT-25')
+    if (missedBy !== undefined)
+      run.fail(
+        'RAFT-25',
+        `call ${holder} resolved, and ${missedBy} held lock ${key} without its write`,
+        undefined,
+      )
+  }
 }
 
 /**

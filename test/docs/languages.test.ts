@@ -126,7 +126,7 @@ const ROWS: readonly Row[] = [
   [
     'counters',
     ['node.provider.incrementCounter'],
-    ['counters.add', 'strongCounters.add'],
+    ['counters.add', 'strongCounters.add', 'eventualCounters.add'],
     ['SyncProvider.incrementCounter'],
     FOR_PLUGINS,
   ],

@@ -414,14 +414,14 @@ t.test('counters, state, locks and checkpoints', async (t) => {
   t.same(
     await run(
       add('counters', 5),
-      add('counters', -7),
+      add('eventualCounters', -7),
       add('strongCounters', 1),
       { op: 'state.set', key: 'motd', value: 'aGk=' },
       get,
       { op: 'state.set', key: 'motd' },
       get,
     ),
-    [{ value: '5' }, { value: '-2' }, { value: '1' }, {}, { value: 'aGk=' }, {}, {}],
+    [{ value: '5' }, { value: '-2' }, { value: '-1' }, {}, { value: 'aGk=' }, {}, {}],
   )
   const locks = ['acquire', 'renew', 'release'].map((verb) => ({
     op: `locks.${verb}`,

@@ -148,8 +148,8 @@ t.test('a node that loses power at any moment of a request applies each operatio
     { op: 'saves.confirm', session, position },
     move('deposit', 'quartz', 11, { world: 'nether', session }),
     move('take', 'coal', 30, { session }),
-    { op: 'counters.add', key: 'sales', delta: 1 },
-    { op: 'strongCounters.add', key: 'tickets', delta: 1 },
+    { op: 'eventualCounters.add', key: 'sales', delta: 1 },
+    { op: 'counters.add', key: 'tickets', delta: 1 },
     move('deposit', 'gold', 13, { session }),
   ]
   const progress = new Set<string>()

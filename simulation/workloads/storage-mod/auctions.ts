@@ -19,23 +19,27 @@ export class Auctions implements Pick<Feature, 'play' | 'settle'> {
 
   async settle(): Promise<void> {
     const server = this.stage.random.pick(this.stage.servers)
-    const counted = await this.stage.demand(server, 'a count in a calm', async ({ provider }) => {
+    const counts = await this.stage.demand(server, 'a count in a calm', async ({ provider }) => {
       await provider.getState('lot-0', { level: 'QUORUM', ...PATIENCE })
-      return provider.incrementCounter('visits', 0)
+      // The strong read also brings this server's copy of the strong part up to date.
+      const strongly = await provider.incrementCounter('visits', 0, PATIENCE)
+      return [strongly, await provider.incrementCounter('visits', 0, { level: 'EVENTUAL' })]
     })
     const { acknowledged, begun } = this.#visits
-    const isRight = counted >= acknowledged && counted <= begun
-    this.stage.require('X9', server, isRight, `${acknowledged} to ${begun} visits are counted as ${counted}`)
+    const isRight = counts.every((counted) => counted >= acknowledged && counted <= begun)
+    this.stage.require('X9', server, isRight, `${acknowledged} to ${begun} visits are counted as ${counts}`)
   }
 
   async #countVisit(provider: SyncProvider): Promise<void> {
+    const { isRecovering, random } = this.stage
+    const level = !isRecovering && random.chance(0.4) ? 'STRONG' : 'QUORUM'
     this.#visits.begun++
-    await provider.incrementCounter('visits', 1, { level: 'QUORUM' })
+    await provider.incrementCounter('visits', 1, { level })
     this.#visits.acknowledged++
   }
 
   async #drawTicket(server: Host, provider: SyncProvider): Promise<void> {
-    const ticket = await provider.incrementCounter('tickets', 1, { level: 'STRONG' })
+    const ticket = await provider.incrementCounter('tickets', 1)
     this.stage.require('X9', server, !this.#tickets.has(ticket), `ticket ${ticket} is issued twice`)
     this.#tickets.add(ticket)
   }

@@ -426,7 +426,7 @@ export class LockTimeoutError extends SiloMeshError {
   readonly retryable = true
 }
 
-/** The server lost its lease while the operation ran. At least a part of the operation ran without the lock. */
+/** The operation has run, but the lock was lost before its release was stored. Its writes stand, and the next holder may not have seen them. */
 export class LockLostError extends SiloMeshError {
   readonly code = 'LOCK_LOST'
   readonly retryable = false

@@ -53,9 +53,10 @@ export interface SyncProvider {
   events(options?: EventStreamOptions): AsyncIterableIterator<SyncEvent>
 
   /**
-   * Runs `operation` while this server holds the lock `lockKey` of the whole cluster, and gives its result.
+   * Runs `operation` while this server holds the lock `lockKey` of the whole cluster, and gives its result. It
+   * resolves only if the lock was held throughout, so that every later holder sees what the operation wrote.
    * @throws LockTimeoutError, NoQuorumError, AbortedError, LockReentryError, InvalidArgumentError: the operation has not
-   * run. LockLostError: it ran, and the lock was lost meanwhile. What the operation throws.
+   * run. LockLostError: it ran, but the lock was lost before its release, and its writes stand. What the operation throws.
    */
   executeAtomic<Value>(
     lockKey: string,
@@ -64,11 +65,12 @@ export interface SyncProvider {
   ): Promise<Value>
 
   /**
-   * Adds `delta` to a counter, which starts at 0, and returns the new value. That is the sum that this server sees,
-   * so two servers may return the same value. With `{ level: 'STRONG' }` the counter is linearizable, and a counter
-   * that only grows returns each value once. The strong and the eventual counter under one key are separate.
-   * Counters are never deleted.
-   * @throws InvalidArgumentError for a bad key, a delta that is not an integer, or a value beyond 2^511
+   * Adds `delta` to a counter, which starts at 0, and returns the new value. The call is STRONG unless it names
+   * another level, whatever `defaultConsistency` says, and a counter that only grows then returns no value twice. A
+   * weaker level works in a split too, but while anybody adds at one, two calls may return the same value. Every level
+   * counts what was added at the others. Counters are never deleted.
+   * @throws InvalidArgumentError for a bad key, a delta that is not an integer, or a value beyond 2^511. NoQuorumError:
+   * nothing was added. OutcomeUnknownError: it may have been.
    */
   incrementCounter(key: string, delta: number | bigint, options?: LevelOptions): Promise<bigint>
 
@@ -104,7 +106,7 @@ export interface EventDraft {
 
 /** How far a write must get, or how fresh a read must be, before the promise resolves. */
 export interface LevelOptions {
-  /** Default: `defaultConsistency` of the `SyncConfig`, else 'EVENTUAL'. */
+  /** Default: `defaultConsistency` of the `SyncConfig`, else 'EVENTUAL'. For `incrementCounter` it is 'STRONG'. */
   readonly level?: ConsistencyLevel
   /** How long to wait for other servers, in milliseconds; default 5,000. */
   readonly timeoutMs?: number

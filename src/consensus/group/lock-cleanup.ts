@@ -23,6 +23,8 @@ export interface Waiter {
   state: 'absent' | 'present' | 'unknown'
   /** What a holder's release writes besides deleting the waiter. By default it only withdraws the intent. */
   release?: readonly Operation[]
+  /** Hears whether the release was stored while the lease lasted. Only the first call counts. */
+  onReleased?: (isInTime: boolean) => void
 }
 
 /**
@@ -61,6 +63,7 @@ export class LockCleanup {
   stop(): void {
     this.stopped = true
     for (const timer of this.pending.values()) timer?.cancel()
+    for (const waiter of this.pending.keys()) waiter.onReleased?.(false)
     this.pending.clear()
   }
 
@@ -76,6 +79,7 @@ export class LockCleanup {
         { timeoutMs: TRY_MS },
       )
       if (state === 'unknown') gates.moved(id, revision)
+      waiter.onReleased?.(release.length > 0 && use.lease.isValid())
       this.done(waiter)
     } catch (error) {
       logger.debug({ key, error }, 'a lock is not released yet')
@@ -92,6 +96,7 @@ export class LockCleanup {
   private async attemptWithoutLease(waiter: Waiter): Promise<void> {
     const { logger, store, writes } = this.options
     const { key, release = [], use } = waiter
+    waiter.onReleased?.(false)
     use.end()
     if (this.stopped) return this.done(waiter)
     const operand = new TextEncoder().encode(writes.replica)
@@ -124,6 +129,7 @@ export class LockCleanup {
 
   private done(waiter: Waiter): void {
     this.pending.delete(waiter)
+    waiter.onReleased?.(false)
     waiter.use.end()
   }
 }

@@ -101,7 +101,7 @@ export class Locks {
    * operation has completed or thrown. Locks are not reentrant.
    * @throws LockTimeoutError, NoQuorumError, AbortedError, OverloadedError, NotRunningError, InvalidArgumentError:
    * the operation has not run. LockReentryError: it would wait for itself. LockLostError: the operation completed
-   * but the lock was lost meanwhile. What the operation throws.
+   * but the lock was lost before its release. What the operation throws.
    */
   async executeAtomic<T>(
     key: string,
@@ -150,37 +150,64 @@ export class Locks {
     const { lease } = waiter.use
     const unlisten = lease.onLost((reason) => controller.abort(reason))
     const end = this.options.writes.begin()
+    let result: T
+    let isHandedOn: () => Promise<boolean>
     try {
       const lock = Object.freeze(jsonSafe({ key, fencingToken, mayLackWrites, signal: controller.signal }))
-      const result = await holdings.run(holding, async () => operation(lock))
-      if (lease.isValid()) return result
-      throw new LockLostError(`lock ${JSON.stringify(key)} was lost while the operation ran`)
+      result = await holdings.run(holding, async () => operation(lock))
+      if (!lease.isValid())
+        throw new LockLostError(`lock ${JSON.stringify(key)} was lost while the operation ran`)
     } finally {
       holding.active = false
       unlisten()
-      if (lease.isValid() && !this.stopped.signal.aborted)
-        waiter.release = await this.release(key, grant, end())
-      await this.cleanup.remove(waiter)
+      isHandedOn = await this.release(key, grant, end)
     }
+    if (await isHandedOn()) return result
+    throw new LockLostError(
+      `lock ${JSON.stringify(key)} was lost before its release was stored, so the next holder may have run without this operation's writes. They stand, so check them before you act on its result`,
+    )
   }
 
-  /** Returns the writes of a release. Without a position, the intent stays behind and warns the next holder. */
+  /**
+   * Makes the first attempt at a release. The function that it returns tells whether later holders are certain to see the
+   * operation's writes, which they wait for only if the release is stored before the lease ends (invariant RAFT-25).
+   */
   private async release(
     key: string,
     { upkeep, waiter }: Grant,
+    end: () => Promise<HolderPosition | undefined>,
+  ): Promise<() => Promise<boolean>> {
+    const mayRecord = waiter.use.lease.isValid() && !this.stopped.signal.aborted
+    const position = mayRecord ? await this.awaitPosition(key, end()) : 'unknown'
+    // Without a position, the intent stays behind and warns the next holder.
+    if (position === 'unknown') {
+      if (mayRecord) waiter.release = []
+      await this.cleanup.remove(waiter)
+      return async () => false
+    }
+    const removals = [...removalsOf([intentKey(waiter.key)]), ...upkeep]
+    waiter.release = position ? [...removals, ...this.records.record(key, position)] : removals
+    const isStored = new Promise<boolean>((resolve) => {
+      waiter.onReleased = resolve
+    })
+    await this.cleanup.remove(waiter)
+    return async () => position === undefined || isStored
+  }
+
+  /** Resolves with undefined if the holder has written nothing. */
+  private async awaitPosition(
+    key: string,
     numbered: Promise<HolderPosition | undefined>,
-  ): Promise<Operation[]> {
+  ): Promise<HolderPosition | undefined | 'unknown'> {
     const { environment, logger } = this.options
     const expired = () => new Error(`the journal took more than ${NUMBERING_TIMEOUT_MS} ms`)
     const deadline = new Deadline({ environment, timeoutMs: NUMBERING_TIMEOUT_MS, expired })
     this.deadlines.add(deadline)
     try {
-      const position = await deadline.wait(numbered)
-      const removals = [...removalsOf([intentKey(waiter.key)]), ...upkeep]
-      return position ? [...removals, ...this.records.record(key, position)] : removals
+      return await deadline.wait(numbered)
     } catch (error) {
       logger.warn({ key, error }, 'a lock is released before its writes can be replicated')
-      return []
+      return 'unknown'
     } finally {
       this.deadlines.delete(deadline)
       deadline.dispose()

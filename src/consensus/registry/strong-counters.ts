@@ -46,7 +46,17 @@ export class StrongCounters {
   private readonly waiting = new Map<string, Call[]>()
   private count = 0
 
-  constructor(private readonly parts: StrongCountersParts) {}
+  /** `offsetOf` gives what a counter has outside the store. It is part of every value that `add` returns, and is never stored. */
+  constructor(
+    private readonly parts: StrongCountersParts,
+    private readonly offsetOf: (key: string) => bigint,
+  ) {}
+
+  /** What this server's copy of the store has of the counter, which may be behind. */
+  peek(key: string): bigint {
+    const found = this.parts.store.get(counterKey(key))
+    return found ? BigInt(text(found.value)) : 0n
+  }
 
   /**
    * Adds `delta` and returns the new value. A delta of 0 is a read.
@@ -125,8 +135,8 @@ export class StrongCounters {
 
   private plan(key: string, calls: readonly Call[]): { plan: Plan | undefined; results: (bigint | Error)[] } {
     const stored = counterKey(key)
-    const found = this.parts.store.get(stored)
-    const before = found ? BigInt(text(found.value)) : 0n
+    const offset = this.offsetOf(key)
+    const before = offset + this.peek(key)
     let value = before
     const results = calls.map(({ delta }) => {
       const after = value + delta
@@ -136,10 +146,10 @@ export class StrongCounters {
       return after
     })
     if (value === before) return { plan: undefined, results }
-    const operand = found?.modRevision ?? 0
+    const operand = this.parts.store.get(stored)?.modRevision ?? 0
     const plan = {
       comparisons: [{ key: stored, target: 'mod-revision', operator: '=', operand }] as const,
-      operations: [putText(stored, String(value))],
+      operations: [putText(stored, String(value - offset))],
       turn: new Turn(this.parts, stored),
     }
     return { plan, results }

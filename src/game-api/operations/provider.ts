@@ -1,9 +1,9 @@
 import * as v from 'valibot'
-import { checkKey, MAX_KEY_UNITS } from '../../base/model/checks.js'
+import { MAX_KEY_UNITS } from '../../base/model/checks.js'
 import { MAX_EVENT_TYPE_LENGTH, type SyncEventType } from '../../base/model/event.js'
 import { checkWorldId } from '../../base/model/names.js'
 import { STANDINGS } from '../../base/model/standing.js'
-import { SharedCounters } from '../../items/counters/shared-counters.js'
+import { Counters } from '../../node/provider/counters.js'
 import { DEFAULT_BATCH_SIZE } from '../../node/provider/mesh-sync-provider.js'
 import { MAX_KEY_LENGTH, MAX_OBJECT_BYTES } from '../../state/model/limits.js'
 import {
@@ -47,6 +47,18 @@ const leaseMs = v.exactOptional(integer(100, MAX_GAME_WAIT_MS), 10_000)
 const counter = { key, delta: whole }
 const shared = () => undefined
 
+const addToCounter = strong({
+  summary:
+    'Adds to a counter and returns its value. No value comes twice while the counter only grows, and nobody uses eventualCounters.add on it.',
+  input: { ...counter, timeoutMs },
+  output: { value: quantity },
+  async run({ delta, key, timeoutMs }, { node }) {
+    return {
+      value: String(await node.provider.incrementCounter(key, wholeOf(delta, 'delta'), { timeoutMs })),
+    }
+  },
+})
+
 /** The operations of the `SyncProvider` contract. */
 export const providerOperations = {
   standing: repeatable({
@@ -79,26 +91,18 @@ export const providerOperations = {
     },
   }),
 
-  'counters.add': write({
-    summary: 'Adds to a counter without coordination, and returns the sum that this server sees.',
+  'counters.add': addToCounter,
+  'strongCounters.add': { ...addToCounter, summary: 'Is the same as counters.add.' },
+
+  'eventualCounters.add': write({
+    summary:
+      'Adds to the same counter as counters.add, but without coordination. It returns the sum that this server sees, which another call may get too.',
     input: counter,
     output: { value: quantity },
     world: shared,
-    run({ delta, key }, { core }) {
-      const counters = new SharedCounters(core.durableState.partitions.shared, core)
-      const name = checkKey(key, 'counter key').normalize('NFC')
-      return { value: String(counters.add(name, BigInt(wholeOf(delta, 'delta'))).value) }
-    },
-  }),
-
-  'strongCounters.add': strong({
-    summary: 'Adds to a linearizable counter, which is separate from the other counter with that key.',
-    input: { ...counter, timeoutMs },
-    output: { value: quantity },
-    async run({ delta, key, timeoutMs }, { node }) {
-      const options = { level: 'STRONG', timeoutMs } as const
-      return { value: String(await node.provider.incrementCounter(key, wholeOf(delta, 'delta'), options)) }
-    },
+    run: ({ delta, key }, { node }) => ({
+      value: String(new Counters(node).addWeakly(key, BigInt(wholeOf(delta, 'delta'))).value),
+    }),
   }),
 
   'state.get': repeatable({

@@ -1,5 +1,3 @@
-import { COUNTER_LIMIT } from '../../base/model/checks.js'
-import { InvalidArgumentError } from '../../base/model/errors.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -17,25 +15,19 @@ export class SharedCounters {
     private readonly host: StorageHost,
   ) {}
 
-  /**
-   * Adds `delta` and returns the value that this server sees. A delta of 0 is a read.
-   * @throws InvalidArgumentError beyond 2^511, NotRunningError, DiskFullError, JournalFailedError: nothing has
-   * changed
-   */
-  add(key: string, delta: bigint): { readonly value: bigint; readonly receipt: Receipt } {
+  /** @throws NotRunningError, DiskFullError, JournalFailedError: nothing has changed */
+  add(key: string, delta: bigint): Receipt {
     const { host, partition } = this
-    const value = this.value(key) + delta
-    if (value > COUNTER_LIMIT || value < -COUNTER_LIMIT)
-      throw new InvalidArgumentError(`counter ${JSON.stringify(key)}: the value would be beyond 2^511`)
-    if (delta === 0n) return { value, receipt: Receipt.ofNothing(host) }
+    if (delta === 0n) return Receipt.ofNothing(host)
     host.requireWritable()
     const { table } = partition
     const name = delta > 0n ? added(key) : subtracted(key)
     partition.own.deposit(table.entry(table.namespace(CellKind.counter, COUNTERS), name), magnitude(delta))
-    return { value, receipt: new Receipt(host, host.groupOf(partition), 0) }
+    return new Receipt(host, host.groupOf(partition), 0)
   }
 
-  private value(key: string): bigint {
+  /** The sum of the additions that this server has seen. */
+  value(key: string): bigint {
     return this.total(added(key)) - this.total(subtracted(key))
   }
 

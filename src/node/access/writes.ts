@@ -8,7 +8,14 @@ export interface WriteAccess
   extends Omit<StorageHost, 'environment'>,
     Pick<
       NodeCore,
-      'changedHere' | 'config' | 'disposable' | 'environment' | 'moveGate' | 'partition' | 'recorder'
+      | 'changedHere'
+      | 'config'
+      | 'disposable'
+      | 'environment'
+      | 'moveGate'
+      | 'partition'
+      | 'readiness'
+      | 'recorder'
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'partitions' | 'runningTime'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>

@@ -12,8 +12,9 @@ export class LockGroup {
 
   /**
    * Runs `operation` while this server holds the mesh-wide lock `key`. The lock has a lease: its signal aborts when the
-   * lease is lost. The guarded resource can refuse a late holder by `fencingToken`.
-   * @throws LockTimeoutError, LockReentryError, NoQuorumError, AbortedError, InvalidArgumentError; and what the
+   * lease is lost. The guarded resource can refuse a late holder by `fencingToken`. The call resolves only if the lock was
+   * held until its release, so that every later holder sees what the operation wrote.
+   * @throws LockTimeoutError, LockLostError, LockReentryError, NoQuorumError, AbortedError, InvalidArgumentError; and what the
    * operation throws
    */
   executeAtomic<Value>(

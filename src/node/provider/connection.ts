@@ -2,18 +2,15 @@ import type { ReadLevel } from '../../base/model/consistency.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { EventStreamOptions, SyncSubscriber } from '../../base/model/subscriber.js'
-import { StrongCounters } from '../../consensus/registry/strong-counters.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
-import { SharedCounters } from '../../items/counters/shared-counters.js'
-import { strongStoreAccess } from '../access/strong-store.js'
 import { type WriteAccess, writeAccess } from '../access/writes.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { Patience } from './call-options.js'
+import { Counters } from './counters.js'
 
 /** A provider's session with a node, which lasts from `connect` until `disconnect` or until the node stops. */
 export class Connection {
-  readonly counters: SharedCounters
-  readonly strongCounters: StrongCounters
+  readonly counters: Counters
   readonly #core: WriteAccess
   /**
    * The active subscribers, each with the stream that it feeds, if any. Each is removed by `unsubscribe`, the end of its
@@ -24,8 +21,7 @@ export class Connection {
 
   constructor(readonly node: MeshNode) {
     this.#core = writeAccess(node)
-    this.counters = new SharedCounters(this.#core.durableState.partitions.shared, this.#core)
-    this.strongCounters = new StrongCounters(strongStoreAccess(node))
+    this.counters = new Counters(node)
     node.on('stopped', this.end)
   }
 

@@ -1,4 +1,3 @@
-import { checkKey } from '../../base/model/checks.js'
 import type { ConsistencyLevel } from '../../base/model/consistency.js'
 import {
   ConfigError,
@@ -161,12 +160,12 @@ export class MeshSyncProvider implements SyncProvider {
   }
 
   async incrementCounter(key: string, delta: number | bigint, options: LevelOptions = {}): Promise<bigint> {
-    const { counters, strongCounters } = this.#connected()
-    const { level, patience } = checkLevelOptions('incrementCounter', options, this.#defaults.level)
-    const name = checkKey(key, 'counter key').normalize('NFC')
+    const { counters } = this.#connected()
+    // The provider's default level does not apply, since any weaker one would give numbers twice.
+    const { level, patience } = checkLevelOptions('incrementCounter', options, 'STRONG')
     const amount = checkDelta(delta)
-    if (level === 'STRONG') return strongCounters.add(name, amount, patience)
-    const { receipt, value } = counters.add(name, amount)
+    if (level === 'STRONG') return counters.addStrongly(key, amount, patience)
+    const { receipt, value } = counters.addWeakly(key, amount)
     await receipt.reached(level, patience)
     return value
   }

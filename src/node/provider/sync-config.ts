@@ -32,7 +32,7 @@ export interface SyncConfig {
    * that `node.backend` names; without one, REDIS is the Redis of this machine.
    */
   readonly backendType: SyncBackendType
-  /** The consistency level of provider calls that do not specify one. Default EVENTUAL. */
+  /** The consistency level of provider calls that do not specify one, except `incrementCounter`. Default EVENTUAL. */
   readonly defaultConsistency?: ConsistencyLevel
   /**
    * How long every server keeps published events in memory, in milliseconds. A server that is away for longer misses them.
@@ -83,7 +83,7 @@ export const SYNC_OPTIONS = {
   defaultConsistency: {
     schema: v.picklist(CONSISTENCY_LEVELS),
     default: DEFAULT_LEVEL,
-    meaning: 'the level of calls that name none',
+    meaning: 'the level of calls that name none, except `incrementCounter`',
     tooLow: 'a call returns before other servers have the write',
     tooHigh: 'calls fail while servers are away',
   },

@@ -14,7 +14,7 @@ function servers(count: number) {
   const mesh = new RegistryMesh()
   const counters = Array.from({ length: count }, (_, place) => {
     const { store } = mesh.server(`s${place}`)
-    return new StrongCounters({ store, environment: mesh.world.environment() })
+    return new StrongCounters({ store, environment: mesh.world.environment() }, () => 0n)
   })
   return { mesh, counters }
 }

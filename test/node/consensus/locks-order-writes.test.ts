@@ -134,3 +134,34 @@ t.test('the records of locks do not grow with their number', async (t) => {
   t.ok(store.list('lock-position/').length <= 64)
   t.same(store.list('lock-intent/'), [])
 })
+
+t.test('a call that has written resolves only if its release is stored', async (t) => {
+  const { mesh, nodes } = await meshOf(t, 'abc')
+  const [a, , c] = nodes
+  const cutOff = () => {
+    for (const other of ['a', 'b']) mesh.cut('c', other)
+  }
+  const selling = c.locks
+    .executeAtomic('lot', () => {
+      cutOff()
+      c.state.set('sold', SOLD)
+    })
+    .catch((error: unknown) => error)
+  await mesh.pass(1_000)
+  t.match(await mesh.passUntil(look(a, 50_000)), { isSold: false, mayLackWrites: true })
+  t.match(await mesh.passUntil(selling), { code: 'LOCK_LOST', message: /before its release was stored/ })
+})
+
+t.test('a short cut delays the release, and the call resolves', async (t) => {
+  const { mesh, nodes } = await meshOf(t, 'abc')
+  const [a, , c] = nodes
+  const selling = c.locks.executeAtomic('lot', () => {
+    for (const other of ['a', 'b']) mesh.cut('c', other)
+    c.state.set('sold', SOLD)
+    return 'sold'
+  })
+  await mesh.pass(2_500)
+  mesh.heal()
+  t.equal(await mesh.passUntil(selling), 'sold')
+  t.match(await mesh.passUntil(look(a)), { isSold: true, mayLackWrites: false })
+})

@@ -65,7 +65,7 @@ t.test('counters are no storages', async (t) => {
   const mesh = new LoopbackMesh(t)
   const node = await mesh.startInMemory('a')
   const events = node.provider.events({ types: ['STORAGE_DEPOSIT'] })
-  await node.provider.incrementCounter('k', 5)
+  await node.provider.incrementCounter('k', 5, { level: 'EVENTUAL' })
   t.same(node.storageIds(), [])
   for await (const entry of node.audit.items()) t.fail(`${entry.storage} ${entry.item}`)
   node.storage('vault').deposit('stone', 1)

@@ -54,7 +54,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,55}");
     /** These wait for other servers, so they have a lane of their own and never delay the items. */
     private static final Pattern STRONG = Pattern.compile(
-            "flush|saves\\.replicate|ledger\\.search|(strongCounters|registries)\\..*"
+            "flush|saves\\.replicate|ledger\\.search|(counters|strongCounters|registries)\\..*"
                     + "|(anchors|transfers|containerTransfers|storages)\\.(create|update|delete|get|list)");
 
     private record Connection(ServerIdentity node, Lane main, Lane strong, Attendant attendant) {
@@ -368,8 +368,19 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     @Override
     public CompletableFuture<Long> incrementCounter(String key, long delta) {
-        return write("counters.add", Map.of("key", key, "delta", Long.toString(delta)))
-                .thenApply(result -> Json.quantity(result, "value"));
+        return incrementCounter(key, delta, ConsistencyLevel.STRONG);
+    }
+
+    /**
+     * Adds to a counter at a level. One below {@code STRONG} needs no agreement and returns the sum that this server
+     * sees, so while anybody adds at such a level, two calls may return the same value.
+     */
+    public CompletableFuture<Long> incrementCounter(String key, long delta, ConsistencyLevel level) {
+        Map<String, String> fields = Map.of("key", key, "delta", Long.toString(delta));
+        CompletableFuture<Map<String, Object>> added = level == ConsistencyLevel.STRONG
+                ? call("counters.add", fields)
+                : write("eventualCounters.add", fields, level);
+        return added.thenApply(result -> Json.quantity(result, "value"));
     }
 
     @Override
@@ -444,7 +455,11 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     /** A write of the provider. If it does not reach the level it still stands, so the failure is indeterminate. */
     private CompletableFuture<Map<String, Object>> write(String operation, Map<String, ?> fields) {
-        ConsistencyLevel level = providerLevel;
+        return write(operation, fields, providerLevel);
+    }
+
+    private CompletableFuture<Map<String, Object>> write(
+            String operation, Map<String, ?> fields, ConsistencyLevel level) {
         CompletableFuture<Map<String, Object>> written = call(operation, fields);
         if (level.compareTo(ConsistencyLevel.QUORUM) < 0) {
             return written;

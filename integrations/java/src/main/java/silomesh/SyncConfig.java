@@ -13,7 +13,7 @@ import java.util.Objects;
  * @param clusterId the name of the cluster, which {@code localServer} must have too
  * @param localServer who this server is, and where other nodes reach it; an empty hostname leaves that to the node
  * @param backendType what carries the data
- * @param defaultConsistency the level that the writes of the provider wait for
+ * @param defaultConsistency the level that the writes of the provider wait for, except {@code incrementCounter}
  * @param eventRetention how long published events are kept
  * @param maxBatchSize the most events in one {@code publishBatch}, from 1 to 1,000
  * @param syncInterval the time between two comparisons of the nodes' data

@@ -34,12 +34,15 @@ public interface SyncProvider {
     /**
      * Runs an operation on the game's executor while this server holds a lock of the whole cluster. The calls that the
      * operation makes are answered before the lock is released. The future fails with {@code LOCK_TIMEOUT} if the
-     * operation has not run, and with {@code LOCK_LOST} if it ran and the lock was lost meanwhile. Even a free lock
-     * takes a round trip between nodes, so the client waits half a second at least.
+     * operation has not run, and with {@code LOCK_LOST} if it ran and the lock was lost before its release. Even a
+     * free lock takes a round trip between nodes, so the client waits half a second at least.
      */
     <T> CompletableFuture<T> executeAtomic(String lockKey, Supplier<T> operation, Duration timeout);
 
-    /** Adds to a counter without coordination, and returns the sum that this server sees, clamped to a long. */
+    /**
+     * Adds to a counter and returns its value, clamped to a long. The call is strong whatever the default consistency
+     * is, so a counter that only grows returns no value twice. It fails with {@code NO_QUORUM} if nothing was added.
+     */
     CompletableFuture<Long> incrementCounter(String key, long delta);
 
     /** Returns a shared value, or null if it is absent or has expired. */

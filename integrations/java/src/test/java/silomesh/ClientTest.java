@@ -88,6 +88,8 @@ final class ClientTest extends NodeFixture {
                 List.of(event.entityId(), event.origin().serverId(), event.payload()[0]), "an event");
         mesh.incrementCounter("n", 5);
         assertEquals(-2L, await(mesh.incrementCounter("n", -7)), "a counter");
+        assertEquals(41L, await(mesh.incrementCounter("orders", 41, ConsistencyLevel.EVENTUAL)), "a weak addition");
+        assertEquals(42L, await(mesh.incrementCounter("orders", 1)), "one key is one counter");
         mesh.setState("motd", new byte[] {1}, Duration.ofHours(1));
         assertEquals("[1]", Arrays.toString(await(mesh.getState("motd"))), "state");
         mesh.setState("motd", null, null);
