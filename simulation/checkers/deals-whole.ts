@@ -23,7 +23,7 @@ type Save = SaveEnvelope<DealerState>
  */
 export function dealsWhole(run: Run): Checker {
   return {
-    invariants: ['U13', 'U17', 'U2'],
+    invariants: ['U13', 'U17', 'U18', 'U2'],
     observe() {
       const saves = savesOf(run)
       const players = saves.filter(({ state }) => isPlayer(state))

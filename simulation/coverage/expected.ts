@@ -394,6 +394,7 @@ export const EXPECTED = {
     U14: 'must occur',
     U15: 'must occur',
     U17: 'must occur',
+    U18: 'must occur',
     U7: 'must occur',
     U8: 'must occur',
     U9: 'must occur',

@@ -2,6 +2,7 @@ import { ageingMutants } from './ageing.js'
 import { backendMutants } from './backends.js'
 import { backupMutants } from './backups.js'
 import { beatMutants } from './beats.js'
+import { botchedDealMutants } from './botched-deals.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
 import { containerMutants } from './containers.js'
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...takeOverMutants,
   ...backupMutants,
   ...dealMutants,
+  ...botchedDealMutants,
   ...withholdingMutants,
   ...sickDiskMutants,
   ...storageModMutants,

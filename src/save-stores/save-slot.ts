@@ -8,6 +8,8 @@ import type { FoundRecord } from './identity/store-records.js'
  * earlier version it looks like a save that has moved, which is refused.
  */
 export const DELETED = { state: null, mark: `${MOVED}deleted` } as const
+/** The most characters of an id. In UTF-8 they fit into the 767 bytes that every row format of InnoDB allows for a key. */
+export const MAX_ID_LENGTH = 255
 const PAGE_SIZE = 1_000
 /** Receiving a page of whole saves must not hold up the game's tick. */
 const PAGE_SIZE_WITH_STATES = 200

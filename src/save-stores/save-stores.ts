@@ -3,6 +3,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import type { Environment } from '../base/ports/environment.js'
 import { strictJson } from '../base/util/strict-json.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
+import type { Spelling } from '../saves/core/spellings.js'
 import type { OpenedStore, ProbedStore, StoreTokens } from '../saves/core/store-uses.js'
 import { type JointSave, withJointSave } from '../saves/groups/joint-store.js'
 import { shelve } from '../saves/offline/lent-stores.js'
@@ -22,10 +23,16 @@ import { EarlierSaves } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
 import { memoryHistory, type SaveHistory } from './earlier/save-history.js'
 import { type FoundRecord, identify, probedStore, type StoreRecords } from './identity/store-records.js'
-import { DELETED, isMoved, type ListedSave, type ReadContext, type SaveSlot } from './save-slot.js'
+import { findOtherSpelling, otherSpellingsOf } from './other-spellings.js'
+import {
+  DELETED,
+  isMoved,
+  type ListedSave,
+  MAX_ID_LENGTH,
+  type ReadContext,
+  type SaveSlot,
+} from './save-slot.js'
 
-/** The most characters of an id. In UTF-8 they fit into the 767 bytes that every row format of InnoDB allows for a key. */
-const MAX_ID_LENGTH = 255
 /** PostgreSQL cannot store NUL, and UTF-8 turns all lone surrogates into one character, which would merge their ids. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u
 
@@ -129,6 +136,11 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
   }
   const slotWith = (id: string, formerStores: readonly FormerStore[]) =>
     formerStores.length > 0 ? carryingOver(id, slotOf(id), formerStores) : slotOf(id)
+  const spellingOf = (id: string): Spelling | undefined => {
+    if (otherSpellingsOf(id).length === 0) return undefined
+    const slotOfOther = (other: string) => slotWith(other, formerStoresOf(other))
+    return { id, findOther: (signal) => findOtherSpelling(id, slotOfOther, signal) }
+  }
   const stores: ArchivingSaveStores = {
     of(id, options = {}) {
       checkId(id)
@@ -139,6 +151,7 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
         findUnmoved: from && ((signal: AbortSignal) => findUnmoved(from, signal)),
         keepsEarlier: retention !== undefined,
         probed,
+        spelling: spellingOf(id),
       }
       const describe = async (signal: AbortSignal, found?: FoundRecord) => ({
         ...(await identify(environment, records, signal, found)),

@@ -113,9 +113,10 @@ export class Saves {
    * result. Those changes are stored in all of the saves or in none, promptly, and a later `save()` of any of the sessions confirms them.
    * If one of the sessions ends before that, as in a take-over, the others end with a SaveGroupEndedError.
    *
-   * The callback must be synchronous. If it throws, whatever it has changed is still stored together.
+   * The callback must be synchronous. If it throws after it has changed a state, or takes a count below zero, nothing of the deal is
+   * stored, and the sessions end in the same way. If it throws before any change, they go on.
    * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
-   * @throws what it throws, and InvalidArgumentError if it returns a promise
+   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a player
    */
   together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
     const given: unknown[] = Array.isArray(sessions) ? [...new Set(sessions)] : []

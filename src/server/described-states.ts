@@ -4,7 +4,6 @@ import { strictJson } from '../base/util/strict-json.js'
 import type { ServerAccess } from '../node/access/server.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { SaveDescription } from './description.js'
-import { inventoryObjectsOf } from './live-inventory.js'
 
 /** The interval at which a state is searched for class instances, which costs about as much as serialising it. */
 const SEARCH_EVERY_MS = 1_000
@@ -13,8 +12,6 @@ const MAX_DEPTH = 32
 /** Makes the states of a game's players, or of its chunks, as their description says. */
 export class DescribedStates<State> {
   private hasWarned = false
-  /** For each inventory object, the id of the save with which it was loaded. The map is dropped after the first warning. */
-  private owners: WeakMap<object, string> | undefined = new WeakMap()
   private searchedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -48,26 +45,6 @@ export class DescribedStates<State> {
     return state
   }
 
-  /**
-   * Warns if two saves have the same inventory object, as `{ ...DEFAULTS, ...saved }` in `revive` causes. Its result
-   * cannot be copied to prevent that.
-   */
-  warnOfSharing(id: string, state: State): void {
-    const { description, owners, what } = this
-    if (!owners || !description.revive) return
-    for (const items of inventoryObjectsOf(description, state)) {
-      const other = owners.get(items) ?? id
-      owners.set(items, id)
-      if (other === id) continue
-      this.owners = undefined
-      this.access.alert(
-        { saves: [other, id] },
-        `${what}.revive() has put the same inventory into two saves, which doubles any item that it holds. Make new objects at each call, for example with structuredClone()`,
-      )
-      return
-    }
-  }
-
   /** Searches a state that is about to be saved for class instances, at most once in `SEARCH_EVERY_MS`. */
   sample(state: State): void {
     const nowMs = this.access.environment.clock.monotonicMs()
@@ -84,7 +61,7 @@ export class DescribedStates<State> {
     const field = ['state', ...found.path].join('.')
     this.access.alert(
       { field },
-      `${JSON.stringify(field)} of a ${this.what} is an object of the class ${found.name}, which a load returns as plain data, without methods and private fields. Give the class a toJSON(), and rebuild the object in ${this.what}.revive()`,
+      `${JSON.stringify(field)} of a ${this.what} is an object of the class ${found.name}, which a load returns as plain data, without its methods. Rebuild the object in ${this.what}.revive()`,
     )
   }
 }

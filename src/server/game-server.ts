@@ -19,6 +19,7 @@ import type { StopReport } from '../node/lifecycle/shut-down.js'
 import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
 import type { KeepEarlierOptions } from '../save-stores/earlier/retention.js'
+import { otherSpellingsOf } from '../save-stores/other-spellings.js'
 import { type ArchivingSaveStores, probedOf } from '../save-stores/save-stores.js'
 import { latestReadable } from '../saves/core/save-envelope.js'
 import { protectionsOfOptions } from '../saves/core/session-protections.js'
@@ -53,7 +54,7 @@ export interface LoadOptions
   readonly signal?: AbortSignal | undefined
   /**
    * Is called when the session has ended although `signal` has not fired, as when the player logs in elsewhere, the server stops, or the game
-   * calls `session.close()`. Disconnect the player then, because nothing is saved any more. After a SaveGroupEndedError or a
+   * calls `session.close()`. Disconnect the player then, because nothing is saved any more. Unless the game has closed the session, its live inventories are empty by then. After a SaveGroupEndedError or a
    * SaveStateRefusedError, load a chunk again.
    */
   readonly onEnded?: ((reason: Error) => unknown) | undefined
@@ -82,6 +83,7 @@ export interface SaveObserver {
   /** A load of the game waits for what this returns. */
   beforeLoad(): Promise<void> | undefined
   loaded(what: 'player' | 'chunk', id: string, state: unknown, isNew: boolean): void
+  ended(reason: unknown): void
   /** Returns what is written in place of the state. The store must give the state itself back. */
   snapshotOf(state: unknown): unknown
 }
@@ -139,8 +141,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const open: NonNullable<LentSaves['open']> = async (scope, options) =>
       (
         await ('player' in scope
-          ? this.#openPlayer(scope.player, options)
-          : this.#openChunk(scope.world, options))
+          ? this.#openPlayer(await storedSpelling(stores.players, scope.player), options)
+          : this.#openChunk(await storedSpelling(stores.chunks, scope.world), options))
       ).session
     const readerOf = (states: DescribedStates<unknown>) => ({
       itemsOf: (saved: unknown) => stacksOf(states.description, states.revive(saved)),
@@ -197,9 +199,10 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
    * result. Those changes are stored in all of the saves or in none, promptly, and a later `save()` of any of the sessions confirms them.
    * If one of the sessions ends before that, as in a take-over, the others end with a SaveGroupEndedError.
    *
-   * The callback must be synchronous. If it throws, whatever it has changed is still stored together.
+   * The callback must be synchronous. If it throws after it has changed a state, or takes a count below zero, nothing of the deal is
+   * stored, and the sessions end in the same way. If it throws before any change, they go on.
    * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
-   * @throws what it throws, and InvalidArgumentError if it returns a promise
+   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a player
    */
   together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
     return this.node.saves.together(sessions, change)
@@ -323,7 +326,6 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
       },
       apply: async (saved) => {
         state = saved === undefined ? await states.create(id) : states.revive(saved)
-        states.warnOfSharing(id, state)
         observer?.loaded(what, id, state, saved === undefined)
       },
       ...more,
@@ -335,7 +337,17 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
         cause,
       })
     })
-    onAbort(session.signal, () => states.warnOfClasses(state))
+    onAbort(session.signal, () => {
+      states.warnOfClasses(state)
+      observer?.ended(session.signal.reason)
+    })
     return { state: state!, session, inventory }
   }
+}
+
+/** A scope has its id composed, whereas the game may have stored the save under the decomposed spelling. */
+async function storedSpelling(stores: ArchivingSaveStores | undefined, id: string): Promise<string> {
+  const hasSave = async (spelling: string) => (await stores?.of(spelling).read()) !== undefined
+  for (const other of otherSpellingsOf(id)) if (!(await hasSave(id)) && (await hasSave(other))) return other
+  return id
 }

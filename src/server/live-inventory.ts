@@ -7,9 +7,9 @@ import type { Amount } from '../items/storage/amounts.js'
 import type { SavedStack } from '../node/players/lent-saves.js'
 import { IF_FIELD_IS_NEW } from '../saves/core/game-terms.js'
 import { type CostlyLookup, withOneLookup } from '../saves/inventory/container-lookup.js'
+import { heldIn, holderOf } from '../saves/inventory/holder.js'
 import { forwardingItemNames } from '../saves/inventory/item-names.js'
 import { type ItemCounts, plainInventory } from '../saves/inventory/plain-inventory.js'
-import { slotsOf } from '../saves/inventory/slot-container.js'
 import type { Items, SaveDescription } from './description.js'
 import type { RoundLookups } from './round-lookups.js'
 
@@ -64,18 +64,6 @@ export function stacksOf<State>(description: SaveDescription<State>, state: Stat
       [...(container as AnyContainer).contents()].map(({ amount, item }) => ({ item, amount, by })),
     ),
   )
-}
-
-/** The objects in which a state keeps its items, as far as they are known here. @throws InvalidArgumentError */
-export function inventoryObjectsOf<State>(description: SaveDescription<State>, state: State): object[] {
-  const all = description.inventories
-    ? Object.values(lookUp('inventories()', () => description.inventories!(state)))
-    : [lookUp('inventory()', () => description.inventory!(state))]
-  return all.flatMap((items) => (typeof items === 'object' && items !== null ? [objectOf(items)] : []))
-}
-
-function objectOf(items: Items): object {
-  return slotsOf(items) ?? items
 }
 
 /**
@@ -139,6 +127,7 @@ function liveContainer(
   }
   return withDirectAccess<AnyContainer>(() => directAccessTo(present()), {
     ...reader.receiver,
+    ...heldIn(() => holderOf(present())),
     contents: () => using('read', (container) => container.contents()),
     extract: (item, most) => using('change', (container) => container.extract(item, most)),
     insert: (item, most) => using('change', (container) => container.insert(item, most)),
@@ -184,7 +173,7 @@ class LiveContainers extends Map<string, AnyContainer> implements CostlyLookup {
     if (!lookup) return false
     lookup.again ??= this.askGame()
     const again = lookup.again[name]
-    return typeof again === 'object' && again !== null && objectOf(again) === objectOf(items)
+    return typeof again === 'object' && again !== null && holderOf(again) === holderOf(items)
   }
 
   private ofRound(): RoundLookup | undefined {

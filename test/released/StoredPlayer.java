@@ -2,6 +2,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -67,6 +68,11 @@ final class StoredPlayer implements StoredInventory, SaveStore {
     @Override
     public void apply(byte[] state) {
         gold = state == null || state.length == 0 ? 64 : Long.parseLong(new String(state, StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public Map<Item, Long> itemCounts() {
+        return Map.of(GOLD, gold);
     }
 
     @Override

@@ -224,18 +224,20 @@ t.test('a create that hangs does not keep the next login out', async (t) => {
   t.same((await until(hub.logIn('ann'))).state, { bag: { gold: 1 } })
 })
 
-t.test('an inventory that revive shares among players causes one warning', async (t) => {
-  const { logged, start, until } = network(t)
-  const pouch = {}
-  const revive = (saved: State) => ({ pouch, ...saved })
-  const hub = await start('hub', { player: { ...GOLD, revive, inventory: (hero) => hero.pouch! } })
-  const warnings = []
-  for (const id of ['ann', 'ann', 'bob', 'cy']) {
-    await until(hub.logIn(id))
-    warnings.push(logged(/same inventory into two saves/).length)
-  }
-  t.same(warnings, [0, 0, 1, 1])
-})
+t.test(
+  'an inventory that revive shares is refused to a second player, also after the first has left',
+  async (t) => {
+    const { start, until } = network(t)
+    const pouch = {}
+    const revive = (saved: State) => ({ pouch, ...saved })
+    const hub = await start('hub', { player: { ...GOLD, revive, inventory: (hero) => hero.pouch! } })
+    const shared = { code: 'INVALID_ARGUMENT', message: /player:bob and player:ann have the same inventory/ }
+    const ann = await until(hub.logIn('ann'))
+    await t.rejects(until(hub.logIn('bob')), shared)
+    await until(ann.session.close())
+    await t.rejects(until(hub.logIn('bob')), shared)
+  },
+)
 
 t.test('after one coin and a crash, 5 of 9 swords and the only crown can be taken', async (t) => {
   const { mesh, start, until } = network(t)

@@ -24,6 +24,11 @@ final class Trader implements StoredInventory {
     }
 
     @Override
+    public Map<Item, Long> itemCounts() {
+        return items;
+    }
+
+    @Override
     public long count(Item item) {
         return items.getOrDefault(item, 0L);
     }

@@ -8,6 +8,7 @@ import { BACKUP_REFUSALS } from '../backups.js'
 import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
+import { botchDeals } from './botched-deals.js'
 import { restoreBuilder } from './builder.js'
 import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
@@ -59,7 +60,7 @@ export const deals: Workload = {
 
 /**
  * The same with players who make their states unsaveable and pass their items on through storages (U15). A
- * staged attempt of that kind, a rolling update (U16) and a restart without peers take the place of the stray server.
+ * staged attempt of that kind, a rolling update (U16), a restart without peers and faulty deals (U18) take the place of the stray server.
  */
 export const cheats: Workload = { ...deals, name: 'cheats' }
 
@@ -77,7 +78,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await settle()
   await closeAll()
   for (const scene of hasCheats(run)
-    ? [attemptHeist, takeReleaseBack, restartAlone]
+    ? [attemptHeist, takeReleaseBack, restartAlone, botchDeals]
     : [overlapCuts, claimLosses, restoreBuilder, strayOntoCopy])
     await scene(run, town, random)
   if (run.options.hasSickDisks) await outlastSickDisk(run, town, random)

@@ -840,7 +840,7 @@ export class TogetherRefusedError extends SiloMeshError {
 }
 
 /**
- * The session has ended without its last save, because `together()` had tied it to a save that could not be stored. Load it
+ * The session has ended without its last save, because one of its deals has gone wrong or could not be stored. Load it
  * again, and refund nothing: the stored saves have both sides of each deal or neither.
  */
 export class SaveGroupEndedError extends SiloMeshError {
@@ -850,16 +850,18 @@ export class SaveGroupEndedError extends SiloMeshError {
    * - 'partner-ended': one of the sessions has ended, as when another server takes its save over.
    * - 'unsaveable': one of the states could not be saved, and the game has not repaired it in time.
    * - 'rejected': the store was available, and has rejected the saves for `callbackTimeoutMs`.
+   * - 'failed-deal': a callback has thrown after it changed a state, or has taken a count below zero.
    */
-  readonly reason: 'partner-ended' | 'unsaveable' | 'rejected'
+  readonly reason: 'partner-ended' | 'unsaveable' | 'rejected' | 'failed-deal'
   /** The save that is the reason, such as `player:steve`. With 'rejected' it is any one of the group. */
   readonly scope: string
 
   constructor(reason: SaveGroupEndedError['reason'], scope: string, cause: unknown) {
-    super(
-      `the session has ended, because a deal tied it to the save of ${scope}, which could not be stored (${String(cause)}); load it again`,
-      { cause },
-    )
+    const why =
+      reason === 'failed-deal'
+        ? `a deal of ${scope} has gone wrong halfway, and must not be stored`
+        : `a deal tied it to the save of ${scope}, which could not be stored`
+    super(`the session has ended, because ${why} (${String(cause)}); load it again`, { cause })
     this.reason = reason
     this.scope = scope
   }

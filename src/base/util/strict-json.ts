@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../model/errors.js'
+import { hiddenContentsOf } from './hidden-contents.js'
 
 /** Ends the search in a value that contains itself. */
 const MAX_PLAIN_DEPTH = 32
@@ -58,5 +59,6 @@ function problemOf(value: unknown, rebuilder = 'the function that loads it'): st
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'binary data; save it as base64'
   if (!Array.isArray(value) && Symbol.iterator in value)
     return `a Map, a Set or another iterable; save [...it], and rebuild it in ${rebuilder}`
-  return undefined
+  const hidden = hiddenContentsOf(value)
+  return hidden && `${hidden}; give the class a toJSON(), and rebuild the object in ${rebuilder}`
 }

@@ -1,6 +1,11 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { inPresentNotation } from '../../base/model/items/former-notation.js'
-import { DEFAULT_NAMESPACE, endOfItemId, matchesIdPattern } from '../../base/model/items/item-id.js'
+import {
+  DEFAULT_NAMESPACE,
+  endOfItemId,
+  hasOtherEncoding,
+  matchesIdPattern,
+} from '../../base/model/items/item-id.js'
 import { canonicalItemKey, MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 
@@ -112,8 +117,10 @@ function matchesOne(pattern: ItemPattern, key: string): boolean {
 
 /** A transfer may have stored its key in an earlier notation than the storage's key, or the other way round. */
 function isRespelling(pattern: string, key: string): boolean {
-  if (!pattern.endsWith('}') || !key.startsWith(pattern.slice(0, pattern.indexOf('{') + 1))) return false
-  return inPresentNotation(pattern) === inPresentNotation(key)
+  const mayBeAlike =
+    hasOtherEncoding(pattern) ||
+    (pattern.endsWith('}') && key.startsWith(pattern.slice(0, pattern.indexOf('{') + 1)))
+  return mayBeAlike && inPresentNotation(pattern) === inPresentNotation(key)
 }
 
 /** Like `matchesItem`, but also tries the item's former names, which a pattern may still use. */

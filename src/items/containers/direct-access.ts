@@ -2,18 +2,21 @@
 
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import type { Amount } from '../storage/amounts.js'
-import type { Container } from './container.js'
+import type { Container, ContainerStack } from './container.js'
 
 export interface DirectAccess {
   /** Returns a function that puts every stack back as it is now, even one that `insert` would refuse. */
   remember(): () => void
   /** Removes up to so many of each item, by key, in one pass over the stacks. */
   extractEach(amounts: ReadonlyMap<string, number>): void
+  /** Removes all stacks, including those that cannot be counted. */
+  clear(): void
   /** Whether the item would not fit even if the container were empty. */
   refuses?(item: PreparedItem): boolean
 }
 
 const OFFER = Symbol('directAccess')
+const OVERDRAWN = Symbol('overdrawn')
 
 interface Offer extends Pick<Container<Amount>, 'contents' | 'extract' | 'insert'> {
   readonly access: () => DirectAccess | undefined
@@ -35,6 +38,18 @@ export function directAccessTo(container: Container<Amount>): DirectAccess | und
 /** Whether this package has made the container, and the game has replaced none of its methods. It runs no code of the game. */
 export function isOfPackage(container: Container<Amount>): boolean {
   return unchangedOffer(container) !== undefined
+}
+
+/** Adds the slots with a negative amount to a container's listing, which leaves them out as empty. */
+export function withOverdrawnSlots(
+  listing: ContainerStack[],
+  overdrawn: readonly ContainerStack[],
+): ContainerStack[] {
+  return overdrawn.length === 0 ? listing : Object.defineProperty(listing, OVERDRAWN, { value: overdrawn })
+}
+
+export function overdrawnSlotsOf(listing: object): readonly ContainerStack[] | undefined {
+  return (listing as { [OVERDRAWN]?: readonly ContainerStack[] })[OVERDRAWN]
 }
 
 function unchangedOffer(container: Container<Amount>): Offer | undefined {

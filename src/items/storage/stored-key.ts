@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { hasOtherEncoding } from '../../base/model/items/item-id.js'
 import {
   canonicalItemKey,
   formerItemKeys,
@@ -27,8 +28,9 @@ export function storedKey(
   const key = canonicalItemKey(item, namespace)
   if (entries === undefined || entries.has(key)) return key
   // A hashed key can be traced to its former spellings only if the caller gave the item's text.
-  const hasData = definitionHash(key) === undefined ? key.endsWith('}') : !isHashedKey(item)
-  if (!hasData) return key
+  const mayHaveFormer =
+    definitionHash(key) === undefined ? key.endsWith('}') || hasOtherEncoding(key) : !isHashedKey(item)
+  if (!mayHaveFormer) return key
   return formerItemKeys(item, namespace).find((former) => entries.has(former)) ?? key
 }
 

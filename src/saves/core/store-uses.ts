@@ -8,6 +8,8 @@ export interface StoreLabel {
   readonly place: string
 }
 
+import type { Spelling } from './spellings.js'
+
 /** Writes and finds *tokens*, the random values that distinguish a store from its copies. A *probe* is a temporary token. */
 export interface StoreTokens {
   /** Resolves to false if the privileges do not allow it, or if it has no room. */
@@ -33,6 +35,8 @@ export interface OpenedStore extends StoreLabel {
   readonly hasFormer?: boolean
   /** Returns that store if it still has a save of this id which has not moved. */
   readonly findUnmoved?: ((signal: AbortSignal) => Promise<StoreLabel | undefined>) | undefined
+  /** Undefined if the save's id has only one spelling. */
+  readonly spelling?: Spelling | undefined
   /** Returns the name of the mesh that the store records, and first writes `claim` if it records none. */
   readonly meshOf?: (claim: string | undefined, signal: AbortSignal) => Promise<string | undefined>
 }

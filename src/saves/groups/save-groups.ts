@@ -1,9 +1,11 @@
 import { ConflictError, SaveCallbackError, SaveGroupEndedError } from '../../base/model/errors.js'
+import { isOver } from '../core/session-machine.js'
 import { membersOf, type Tie, Ties } from '../core/ties.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import { RETRY_MS } from '../writing/save-schedule.js'
 import { CutWriter } from './cut-writer.js'
+import { overdraftError } from './deal-check.js'
 import { type CutSave, GroupMember, type MemberHost, type PreparedCutSave } from './group-member.js'
 import type { JointSave } from './joint-store.js'
 
@@ -56,6 +58,15 @@ export class SaveGroups implements MemberHost {
     this.ties.tie(members, this.nowMs())
     this.parts.beat.playerMoved()
     this.scheduleCutsAtBeat()
+  }
+
+  /** Ends the sessions of a deal that must not be stored, and all that are tied to them. */
+  failDeal(sessions: readonly SessionDriver[], cause: unknown): void {
+    for (const session of sessions) {
+      if (isOver(session.state) || session.member?.abortError) continue
+      if (session.member?.isTied) this.abortGroup(session.member, 'failed-deal', cause)
+      else this.giveUp([session], new SaveGroupEndedError('failed-deal', session.key, cause))()
+    }
   }
 
   hurry(): void {
@@ -140,6 +151,11 @@ export class SaveGroups implements MemberHost {
     const prepared = this.takeSnapshots(group)
     if ('failedMember' in prepared) {
       this.cannotSave(group, prepared.failedMember, prepared.error)
+      return undefined
+    }
+    for (const { member, overdraft } of prepared) {
+      if (!overdraft) continue
+      this.abortGroup(member, 'failed-deal', overdraftError(member.session.key, overdraft))
       return undefined
     }
     try {
@@ -247,7 +263,6 @@ export class SaveGroups implements MemberHost {
   private abortTies(origin: GroupMember, reason: SaveGroupEndedError['reason'], cause: unknown): () => void {
     const ties = this.ties.connectedWith(origin)
     const members = [...membersOf(ties)]
-    const scopes = members.map(({ session }) => session.key)
     const error = this.isEndingAll
       ? (cause as Error)
       : new SaveGroupEndedError(reason, origin.session.key, cause)
@@ -259,13 +274,22 @@ export class SaveGroups implements MemberHost {
       this.ties.remove(tie)
     }
     if (this.isEndingAll) return () => {}
+    return this.giveUp(
+      members.map(({ session }) => session),
+      error,
+    )
+  }
+
+  /** Reports that the sessions lose their last deals, and returns the function that ends them. */
+  private giveUp(sessions: readonly SessionDriver[], error: Error): () => void {
+    const scopes = sessions.map(({ key }) => key)
     this.parts.alert(
       { scopes, error },
-      `${scopes.length} sessions end without their last deals: ${String(cause)}`,
+      `${scopes.length} sessions end without their last deals: ${String(error.cause)}`,
     )
-    for (const { session } of members) session.schedule.gaveUp(error)
+    for (const session of sessions) session.schedule.gaveUp(error)
     return () => {
-      for (const { session } of members) session.end(error)
+      for (const session of sessions) session.end(error)
     }
   }
 

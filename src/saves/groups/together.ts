@@ -9,6 +9,7 @@ import { isThenable } from '../../base/util/host-callback.js'
 import { type Refusal, refusalForMember, refusalForSize } from '../core/cut-rules.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
+import { DealCheck } from './deal-check.js'
 import type { GroupMember } from './group-member.js'
 import { type JointSave, jointSaveOf } from './joint-store.js'
 import type { PlayerDeals } from './player-deals.js'
@@ -35,22 +36,32 @@ export function together<Result>(
     )
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
+  const check = new DealCheck(sessions)
   const resumptions = sessions.map((session) => session.deferLogout())
   const counted = beginCounts(sessions)
   try {
     const result = change()
-    if (!isThenable(result)) return result
-    // The game never gets this promise, so its rejection would end the process.
-    Promise.resolve(result).catch((error: unknown) =>
-      parts.alert({ error }, `the callback of together() has failed: ${String(error)}`),
-    )
-    throw new InvalidArgumentError(
-      'together: the callback has run and returned a promise, but only what it has changed before its first await is stored together; make it synchronous',
-    )
+    requireNoPromise(parts, result)
+    check.requireNoOverdraft()
+    return result
+  } catch (error) {
+    if (check.hasChangedState()) groups.failDeal(sessions, error)
+    throw error
   } finally {
     for (const deals of counted) deals.end()
     for (const resume of resumptions) resume()
   }
+}
+
+function requireNoPromise(parts: SaveParts, result: unknown): void {
+  if (!isThenable(result)) return
+  // The game never gets this promise, so its rejection would end the process.
+  Promise.resolve(result).catch((error: unknown) =>
+    parts.alert({ error }, `the callback of together() has failed: ${String(error)}`),
+  )
+  throw new InvalidArgumentError(
+    'together: the callback has returned a promise, so the deal is not complete and is not stored; make it synchronous',
+  )
 }
 
 function beginCounts(sessions: readonly SessionDriver[]): PlayerDeals[] {
@@ -75,7 +86,7 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
     const refusal = refusalForMember({ key, problem: lag.problem, unstoredMs })
     if (refusal) refuse(refusal)
   }
-  const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ bytes }) => bytes)
+  const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ joined }) => joined.bytes)
   const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store
   const refusal = refusalForSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
   return refusal ? refuse(refusal) : members
@@ -125,7 +136,7 @@ function requireAvailable({ disk, host, moveGate, requireAccepted }: SaveParts):
 function trySnapshot(member: GroupMember): void {
   const { key, snapshots } = member.session
   try {
-    member.bytes = snapshots.measure()
+    member.joined = snapshots.measure()
   } catch (cause) {
     refuse({ reason: 'unsaveable', detail: `the state of ${key} cannot be saved (${String(cause)})`, cause })
   }

@@ -62,9 +62,13 @@ export class OutdatedSaves {
   has(mark: SaveMark): boolean {
     const { log, serverId } = this.parts
     return (
-      this.findReplaced(mark) !== undefined ||
-      (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
+      this.wasReplaced(mark) || (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
     )
+  }
+
+  /** Whether a session has loaded and replaced this very save. */
+  wasReplaced(mark: SaveMark): boolean {
+    return this.findReplaced(mark) !== undefined
   }
 
   /**

@@ -3,6 +3,7 @@ import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { type Container, unusableSpaceError } from '../../items/containers/container.js'
 import { type DirectAccess, withDirectAccess } from '../../items/containers/direct-access.js'
+import { heldIn } from './holder.js'
 import { DEFAULT_NAMES, hasNamespace, type ItemNames, receivingItemNames } from './item-names.js'
 
 /** How many more parsed names than counts an inventory remembers. */
@@ -112,6 +113,9 @@ export function plainInventory(
         for (const [name, amount] of before) if (counts.get(name) !== amount) counts.set(name, amount)
       }
     },
+    clear() {
+      for (const name of [...counts.keys()]) if (counts.get(name)! > 0) counts.set(name, 0)
+    },
     extractEach(amounts) {
       const left = new Map(amounts)
       for (const name of [...counts.keys()]) {
@@ -127,6 +131,7 @@ export function plainInventory(
   return {
     inventory: withDirectAccess<Required<Container>>(() => access, {
       ...receivingItemNames(useNames),
+      ...heldIn(() => items),
       contents() {
         const stacks: { item: string; amount: number }[] = []
         for (const item of counts.keys()) {

@@ -7,7 +7,7 @@ export class SavedStock {
   private readonly inserted = new Map<string, bigint>()
 
   /** A save with a single container has it under the name undefined. */
-  constructor(private readonly tallies: ReadonlyMap<string | undefined, Tally>) {}
+  constructor(readonly tallies: ReadonlyMap<string | undefined, Tally>) {}
 
   /** The kinds of each container, one container after the other. */
   kinds(): Kind[] {

@@ -17,6 +17,8 @@ import type { SaveDebt } from '../core/save-envelope.js'
 import type { SessionOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { asMachine, inRound, withOneLookup } from './container-lookup.js'
+import { Custody } from './custody.js'
+import { holderOf } from './holder.js'
 import { InventoryChanges } from './inventory-changes.js'
 import { hasNamespace, provideItemNames } from './item-names.js'
 import { SavedStock } from './saved-stock.js'
@@ -36,6 +38,9 @@ export class SessionInventory {
   /** The `by` of moves for which the game names nobody. */
   readonly defaultName: string
   readonly changes: InventoryChanges
+  readonly custody: Custody
+  /** What the containers held before `clear`. */
+  private clearedStock: SavedStock | undefined
   /** One entry for each container and item that a correction has named, until it is settled. */
   private readonly owed = new Map<string, SaveDebt>()
   /** The counter of each container, for as long as the game keeps the container. */
@@ -59,6 +64,9 @@ export class SessionInventory {
   ) {
     this.changes = new InventoryChanges(options.onInventoryChanged, ending, (error) =>
       parts.alert({ scope, error }, `onInventoryChanged() has failed: ${String(error)}`),
+    )
+    this.custody = new Custody(scope, () =>
+      withOneLookup(containers, () => this.names().map((by) => holderOf(this.containerOf(by)!))),
     )
     this.defaultName = scope.length <= MAX_ACTOR_LENGTH ? scope : scope.slice(scope.indexOf(':') + 1)
     if (!(containers instanceof Map)) requireSynchronous(containers as Container<Amount>)
@@ -115,9 +123,46 @@ export class SessionInventory {
     )
   }
 
-  /** Counts all containers, for a snapshot of the same moment. */
+  /** Counts all containers, for a snapshot of the same moment. @throws InvalidArgumentError if another save has one of them */
   stock(): SavedStock {
-    return new SavedStock(this.count())
+    return withOneLookup(this.containers, () => {
+      const tallies = this.count()
+      this.custody.renew()
+      return new SavedStock(tallies)
+    })
+  }
+
+  /** What the game has at present, or had when the session ended. */
+  lastStock(): SavedStock {
+    return this.clearedStock ?? new SavedStock(this.count())
+  }
+
+  /**
+   * Empties the containers of a session that will never be saved again, since the stored save still has their items. Freezing
+   * them would not do, because code outside strict mode then skips a subtraction and still makes the addition.
+   */
+  clear(): void {
+    const attempt = (step: () => void) => {
+      try {
+        step()
+      } catch (error) {
+        this.parts.alert(
+          { scope: this.scope, error },
+          `the session of ${this.scope} has ended, and its inventory cannot be emptied, so whatever is handed on from it is doubled: ${String(error)}`,
+        )
+      }
+    }
+    try {
+      this.clearedStock = this.lastStock()
+    } catch {
+      // An inventory that cannot be counted may be why the session ends, which has been reported.
+    }
+    attempt(() => {
+      for (const by of this.names())
+        attempt(() => {
+          if (!this.custody.isWithAnother(holderOf(this.containerOf(by)!))) this.require(by).clear()
+        })
+    })
   }
 
   /** Counts the items of each container, by its name. A single container has the name undefined. */

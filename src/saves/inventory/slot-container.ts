@@ -2,7 +2,12 @@ import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { Container, ContainerStack } from '../../items/containers/container.js'
-import { type DirectAccess, withDirectAccess } from '../../items/containers/direct-access.js'
+import {
+  type DirectAccess,
+  withDirectAccess,
+  withOverdrawnSlots,
+} from '../../items/containers/direct-access.js'
+import { heldIn } from './holder.js'
 import { DEFAULT_NAMES, receivingItemNames } from './item-names.js'
 
 /** How the slots of a game correspond to items. None of its functions may change anything. */
@@ -28,16 +33,10 @@ export interface SlotMapping<Slot> {
   readonly empty?: ((index: number) => Slot) | 'remove' | undefined
 }
 
-const SLOTS = Symbol('slots')
 /** The most slots that one move adds to an unlimited list, since a storage may hold more swords than fit into memory. */
 const MAX_NEW_SLOTS = 100_000
 /** How many slots beyond the end of the array `accepts` is asked about. */
 const MAX_ASKED_SLOTS = 1_024
-
-/** The array behind a `slotContainer`, and undefined for any other container. */
-export function slotsOf(container: object): object | undefined {
-  return (container as { [SLOTS]?: object })[SLOTS]
-}
 
 /** The part of a move that falls on one slot. */
 interface Change {
@@ -68,7 +67,7 @@ export function slotContainer<Slot>(
   checkSlots(slots, mapping)
   let names = DEFAULT_NAMES
 
-  const stackAt = (index: number) => {
+  const readSlot = (index: number) => {
     const slot = slots[index]
     if (slot === undefined || slot === null) return undefined
     const stack = mapping.read(slot)
@@ -76,7 +75,11 @@ export function slotContainer<Slot>(
       throw new InvalidArgumentError(
         `slotContainer: read() must return { item, amount } with a number, also for slot ${index}`,
       )
-    return stack.amount <= 0 ? undefined : stack
+    return stack
+  }
+  const stackAt = (index: number) => {
+    const stack = readSlot(index)
+    return stack && stack.amount <= 0 ? undefined : stack
   }
   const itemIn = ({ item }: ContainerStack) => {
     try {
@@ -161,6 +164,14 @@ export function slotContainer<Slot>(
       })
       apply(changes, -1)
     },
+    clear() {
+      overwrite(
+        slots,
+        mapping.empty === 'remove'
+          ? []
+          : slots.map((slot, index) => (stackAt(index) ? emptyAt(index) : slot)),
+      )
+    },
     refuses(item) {
       const rules = rulesFor(item)
       if (!rules || !mapping.accepts) return !rules
@@ -169,11 +180,21 @@ export function slotContainer<Slot>(
   })
 
   return withDirectAccess<Required<Container>>(access, {
-    ...{ [SLOTS]: slots },
+    ...heldIn(() => slots),
     ...receivingItemNames((given) => {
       names = given
     }),
-    contents: () => slots.flatMap((_, index) => stackAt(index) ?? []),
+    contents() {
+      const stacks: ContainerStack[] = []
+      const overdrawn: ContainerStack[] = []
+      for (let index = 0; index < slots.length; index++) {
+        const stack = readSlot(index)
+        if (!stack || stack.amount === 0) continue
+        if (!(stack.amount < 0)) stacks.push(stack)
+        else if (itemIn(stack)) overdrawn.push(stack)
+      }
+      return withOverdrawnSlots(stacks, overdrawn)
+    },
     spaceFor(item) {
       const { appendable, listed, stackSize } = freeSpaceFor(item)
       return Math.min(sumOf(listed) + appendable * stackSize, Number.MAX_SAFE_INTEGER)

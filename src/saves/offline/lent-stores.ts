@@ -48,7 +48,7 @@ export class LentStores {
   opened(scope: CheckpointScope, options: CheckedSaveOptions): boolean {
     const shelved = (options.write as { [SHELVED]?: Shelved })[SHELVED]
     const [kind, id] = kindAndId(scope)
-    if (shelved?.read !== options.read || shelved.id !== id) return false
+    if (shelved?.read !== options.read || shelved.id.normalize('NFC') !== id) return false
     const isFirst = !this.shelves[kind].has(shelved.of)
     remember(this.shelves[kind], shelved.of, tuningOf(options), MAX_SHELVES)
     return isFirst
@@ -72,10 +72,10 @@ export class LentStores {
   /** The same through each store that other saves of its kind are in. Those are guesses, since a game may keep this one anywhere. */
   ofOtherSessions(key: string): (() => SessionOptions<unknown>)[] {
     const [kind, id] = kindAndId(scopeOfKey(key))
-    return [...this.shelves[kind]].map(([of, tuning]) => () => ({
-      ...opaqueSession({ ...of(id), ...tuning }),
-      isGuessed: true,
-    }))
+    const spellings = [...new Set([id, id.normalize('NFD')])]
+    return [...this.shelves[kind]].flatMap(([of, tuning]) =>
+      spellings.map((each) => () => ({ ...opaqueSession({ ...of(each), ...tuning }), isGuessed: true })),
+    )
   }
 }
 

@@ -56,6 +56,20 @@ export class GameCallbacks {
     return this.withTimeout(read, () => this.timeoutError('read'), signal)
   }
 
+  /** Returns another spelling of the save's id under which its store has a save. @throws SaveCallbackError */
+  async findOtherSpelling(signal?: AbortSignal): Promise<string | undefined> {
+    const spelling = this.stores?.at(-1)?.spelling
+    if (!spelling) return undefined
+    const find = (context: SaveCallContext) =>
+      spelling.findOther(context.signal).catch((cause: unknown) => {
+        throw new SaveCallbackError(
+          `the store of ${this.scope} is out of reach: ${String(cause)}; try again`,
+          { cause },
+        )
+      })
+    return this.withTimeout(find, () => this.timeoutError('read'), signal)
+  }
+
   /** The function that rewrites a stored save under another mark (version). */
   get swapMark(): SwapMark {
     const { options } = this

@@ -15,6 +15,7 @@ type CapturingSession = Pick<
   | 'isOpen'
   | 'isTied'
   | 'key'
+  | 'letGoOfState'
   | 'machine'
   | 'member'
   | 'options'
@@ -108,6 +109,8 @@ export class SaveCaptures implements CopyingSession {
     } catch (error) {
       session.handle({ kind: 'last-failed', error })
       return { kind: 'failed', error }
+    } finally {
+      session.letGoOfState()
     }
   }
 

@@ -15,6 +15,7 @@ export class SaveSession implements AsyncDisposable {
   /**
    * Fires when the session begins to end: it was closed, the same save is being opened elsewhere, or the node stopped.
    * Its reason says which. The game must then stop changing the state, for example by disconnecting the player.
+   * Unless the game has closed the session itself, the live inventories are emptied after the last snapshot.
    */
   readonly signal: AbortSignal
   readonly #parts: SaveParts
@@ -26,7 +27,7 @@ export class SaveSession implements AsyncDisposable {
     this.signal = driver.signal
     this.#parts = parts
     this.#driver = driver
-    driver.inventory.changes.start()
+    driver.beginPlay()
   }
 
   /**

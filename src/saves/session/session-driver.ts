@@ -118,6 +118,11 @@ export class SessionDriver
   isWanted = false
   private readonly scopesOfRuns = new Set<CheckpointScope>()
   private runsOnStack = 0
+  /**
+   * 'loading' until the game has got the session, 'leaving' once the game itself has closed it, and 'gone' after the last look at
+   * the live state.
+   */
+  private play: 'loading' | 'playing' | 'leaving' | 'gone' = 'loading'
   /** What every call of `close` returns. */
   closing: Promise<void> | undefined
 
@@ -352,7 +357,30 @@ export class SessionDriver
     if (!this.policy.allowsTakeOver) this.events.stalled()
   }
 
-  close(closed: Error = this.closedError('it was closed')): Promise<void> {
+  /** The game has got the session. */
+  beginPlay(): void {
+    if (this.play === 'loading' && !this.isLent) this.play = 'playing'
+    this.inventory.changes.start()
+  }
+
+  /**
+   * Is called once the live state will never be saved again. A game that has not asked for the end may go on playing with that state,
+   * so it must find no items there.
+   */
+  letGoOfState(): void {
+    const isUnwanted = this.play === 'playing'
+    this.play = 'gone'
+    if (isUnwanted) this.inventory.clear()
+    this.inventory.custody.end()
+  }
+
+  /** Closes the session because the game asks for that. */
+  close(): Promise<void> {
+    if (this.isOpen) this.play = 'leaving'
+    return this.closeFor(this.closedError('it was closed'))
+  }
+
+  private closeFor(closed: Error): Promise<void> {
     if (this.closing) return this.closing
     if (isOver(this.state)) return Promise.reject(this.signal.reason)
     this.step('close')
@@ -383,7 +411,7 @@ export class SessionDriver
     this.change = change
     return () => {
       this.change = undefined
-      if (change.closed) this.announceLogout(change.closed)
+      if (change.closed && !isOver(this.state)) this.announceLogout(change.closed)
     }
   }
 
@@ -406,7 +434,7 @@ export class SessionDriver
 
   /** Closes the session when the game has not asked for that, and so would not learn of a failure. */
   async closeUnattended(reason: Error): Promise<void> {
-    await this.close(reason).catch((error: unknown) => {
+    await this.closeFor(reason).catch((error: unknown) => {
       // `replaced` has already reported that another session has the save.
       if (!(error instanceof ScopeClosedError && this.policy.allowsTakeOver))
         this.parts.alert({ scope: this.key, error }, `the last save of ${this.key} failed: ${String(error)}`)
@@ -421,6 +449,7 @@ export class SessionDriver
     this.parts.log.fence.close(this.key, this.scope)
     void this.releaseScope()
     const endPartners = this.member?.ended(reason)
+    this.letGoOfState()
     this.ending.abort(reason)
     endPartners?.()
   }

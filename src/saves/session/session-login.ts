@@ -19,6 +19,7 @@ import {
 } from '../core/save-envelope.js'
 import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
+import { requireFirstSpelling } from '../core/spellings.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
@@ -79,7 +80,11 @@ export class SessionLogin {
     const { contents, loaded } = await this.load(untilMs)
     await parts.pacer.admit()
     requireNotAborted(options.signal, key)
-    if (loaded.mark?.isClean && parts.outdated.has(loaded.mark)) this.admitOutdated(loaded.mark)
+    // The later save that this server knows of may be that of the id's other spelling.
+    if (loaded.mark?.isClean && parts.outdated.has(loaded.mark)) {
+      const hasTwin = (await this.session.game.findOtherSpelling(options.signal)) !== undefined
+      if (!hasTwin || parts.outdated.wasReplaced(loaded.mark)) this.admitOutdated(loaded.mark)
+    }
     this.session.step('loaded')
     await this.apply(contents, correctionsOf(loaded.handover))
     requireNotAborted(options.signal, key)
@@ -102,7 +107,11 @@ export class SessionLogin {
           throw new NotFoundError(
             `the lent open finds no save of ${key} that a session has written, and creates none`,
           )
-        if (loaded.state === undefined) requireNoOpenMoves(parts.log, key)
+        if (loaded.state === undefined) {
+          const spelling = game.stores?.at(-1)?.spelling
+          if (spelling) requireFirstSpelling(spelling.id, await game.findOtherSpelling(signal))
+          requireNoOpenMoves(parts.log, key)
+        }
         if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)
@@ -231,7 +240,10 @@ export class SessionLogin {
       if (!isLoggingIn(this.session.state)) throw new InvalidArgumentError('give() works only during apply()')
       inventory.give(item, amount, by)
     }
+    // A game's own `apply` would overwrite the items of the other session, whereas a described state does not exist before it.
+    if (!options.isDescribed) inventory.custody.claimAtLogin({ mustBeNew: false })
     await game.apply((context) => options.apply(state, { ...context, give }))
+    inventory.custody.claimAtLogin({ mustBeNew: options.isDescribed === true })
     for (const debt of [...debts, ...corrections]) inventory.owe(debt)
   }
 }

@@ -20,6 +20,7 @@ import { isOver, type SessionState } from '../core/session-machine.js'
 import { PlayerDeals } from '../groups/player-deals.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { type Holdings, reportOutflow } from '../inventory/outflow.js'
+import { describeOverdraft, newOverdraft } from '../inventory/overdrafts.js'
 import type { SavedStock } from '../inventory/saved-stock.js'
 import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions, RequestedCopy, SaveMoment } from '../save-options.js'
@@ -91,6 +92,7 @@ export class SessionSnapshots {
   /** The game's state and the content of its inventory at the previous capture. */
   private previous: { readonly state: string; readonly stock: SavedStock } | undefined
   private deals: PlayerDeals | undefined
+  private hasReportedOverdraft = false
   /** The version under which the state is stored. */
   version: number | undefined
 
@@ -168,8 +170,22 @@ export class SessionSnapshots {
   }
 
   confirmed({ holdings, mark }: CapturedSave): void {
+    this.reportOverdraft(this.stored?.holdings, holdings)
     this.stored = { holdings, mark }
     this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((save) => save.mark === mark) + 1)
+  }
+
+  /** Outside a deal such a count is saved, because rolling back only the payer would create what the payee has got. */
+  private reportOverdraft(before: Holdings | undefined, after: Holdings | undefined): void {
+    if (this.hasReportedOverdraft || !before || !after) return
+    const overdraft = newOverdraft(before.stock.tallies, after.stock.tallies)
+    if (!overdraft) return
+    const { key } = this.session
+    this.hasReportedOverdraft = true
+    this.parts.alert(
+      { scope: key, item: overdraft.item },
+      `${describeOverdraft(key, overdraft)}, and is saved like that. If that has paid for something, the game has created items; check a count before you subtract from it`,
+    )
   }
 
   /** Gives a mark of this session to the save that it has loaded. @throws as `beginMark` */
@@ -187,12 +203,19 @@ export class SessionSnapshots {
     return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
   }
 
-  /** The bytes that a save would have now. @throws as `take` */
-  measure(): number {
-    const { json } = this.serialise()
-    // A save also fails if its containers cannot be counted.
-    this.session.inventory.count()
-    return Buffer.byteLength(json)
+  /** The bytes and the items that a save would have now. @throws as `take` */
+  measure(): { readonly bytes: number; readonly stock: SavedStock } {
+    return { bytes: Buffer.byteLength(this.serialise().json), stock: this.session.inventory.stock() }
+  }
+
+  /** The game's state alone, without the checks of a save. @throws what the game's `snapshot` throws */
+  stateAsJson(): string | undefined {
+    this.isTaking = true
+    try {
+      return JSON.stringify(this.options.snapshot())
+    } finally {
+      this.isTaking = false
+    }
   }
 
   /** Records that this save is stored, and that no later snapshot has been taken. */
@@ -238,7 +261,7 @@ export class SessionSnapshots {
         this.parts,
         loaded.mark,
         loaded.holdings,
-        last?.holdings ?? this.holdings(inventory.stock()),
+        last?.holdings ?? this.holdings(inventory.lastStock()),
         why,
       )
     } catch (error) {

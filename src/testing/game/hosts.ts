@@ -1,3 +1,4 @@
+import { SaveGroupEndedError } from '../../base/model/errors.js'
 import { countingAccess } from '../../node/access/counting.js'
 import type { GameServer, SaveObserver } from '../../server/game-server.js'
 import type { TestMesh } from '../test-mesh.js'
@@ -75,6 +76,11 @@ export class Host {
         if (kind === 'chunk') chunks.set(saveId, state)
         tallies.loaded(kind, saveId, state as object, isNew ? counter.inState(kind, state) : undefined)
         moves.loaded(kind, saveId, state)
+      },
+      // The count stays exact, since such a deal is not stored, but its players are disconnected.
+      ended(reason) {
+        if (reason instanceof SaveGroupEndedError && reason.reason === 'failed-deal')
+          stage.story.fail('threw', reason.message, reason)
       },
     }
     // Fixed ports let two servers that restart at once find each other.

@@ -18,3 +18,37 @@ t.test('any other value is treated as by JSON.stringify', async (t) => {
   Object.assign(circle, { left: circle, right: circle })
   t.throws(() => strictJson(circle), TypeError)
 })
+
+t.test('an object whose contents JSON would drop is refused, unless it has a toJSON', async (t) => {
+  class Wallet {
+    owner = 'ann'
+    #coins = 100
+    spend = () => this.#coins--
+  }
+  const coins = new WeakMap<object, number>()
+  class Purse {
+    get coins() {
+      return coins.get(this)
+    }
+  }
+  class Point {
+    x = 1
+    get double() {
+      return this.#twice()
+    }
+    #twice() {
+      return this.x * 2
+    }
+  }
+  for (const bad of [
+    new Wallet(),
+    new (class extends Wallet {})(),
+    new Purse(),
+    /gem/,
+    new WeakMap(),
+    new Error('x'),
+  ])
+    t.throws(() => strictJson({ bag: { bad } }), /in "bag", "bad" is an object of the class \w+.*toJSON/)
+  const saved = Object.assign(new Wallet(), { toJSON: () => 100 })
+  t.equal(strictJson([saved, new Point(), new (class {})(), Object.create(null)]), '[100,{"x":1},{},{}]')
+})

@@ -101,3 +101,24 @@ t.test('the index of former keys forgets those that a scan no longer meets', asy
   t.ok(spellings.isEmpty)
   t.same(spellings.former(present), [])
 })
+
+t.test(
+  'both encodings of an accent are one item, and what is stored under either is reachable',
+  async (t) => {
+    const { mesh, a, b, c } = await threeVoters(t)
+    const [composed, decomposed] = ['game:"\u00e9p\u00e9e"', 'game:"e\u0301pe\u0301e"']
+    vaultOf(a).deposit(asStored(decomposed), 2)
+    t.equal(vaultOf(a).quantity(composed), 2n)
+    vaultOf(b).deposit(decomposed, 5)
+    await until(() => vaultOf(c).quantity(composed), { is: 7n, mesh })
+    await until(() => Object.values(contentOf(c, [decomposed])).join(), { is: '7', mesh })
+    t.ok(matchesItem([decomposed], composed), 'a stored transfer still selects it')
+    await mesh.pass(10_000)
+    t.equal((await mesh.passUntil(vaultOf(c).withdraw(decomposed, 7, { mode: 'backed' }))).kind, 'backed')
+    t.not(a.item('game:a{name:"e\u0301"}').key, a.item('game:a{name:"\u00e9"}').key, 'data stays as it is')
+
+    const names = new RenamedIds()
+    names.replace([{ from: decomposed, to: 'game:sword' }])
+    t.same([names.current(composed), names.current(decomposed)], ['game:sword', 'game:sword'])
+  },
+)

@@ -25,17 +25,6 @@ t.test(
   },
 )
 
-t.test('what a callback has changed before it throws is stored without being asked for', async (t) => {
-  const { ann, bob, give, mesh, stored, zone } = await world(t)
-  const change = () => {
-    give(ann, bob, 5)
-    throw new Error('a bug')
-  }
-  t.throws(() => zone.together([ann.session, bob.session], change), /a bug/)
-  await mesh.pass(500)
-  t.same(await stored('ann', 'bob'), [95, 105])
-})
-
 t.test('a logout within the callback has the whole deal, and ends in a clean save', async (t) => {
   const { ann, bob, read, stored, tables, until, zone } = await world(t)
   ann.session.signal.onabort = () => Object.assign(ann.state, { bag: {} })

@@ -30,7 +30,7 @@ class Line {
 export async function world(t: Test) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
-  const { logger } = warningsOf()
+  const { logger, warnings } = warningsOf()
   const tables = { player: memorySaves({ keepEarlier: {} }), chunk: memorySaves() }
   const until = <Value>(promise: Promise<Value>) => mesh.passUntil(promise, { timeoutMs: 200_000 })
 
@@ -139,6 +139,7 @@ export async function world(t: Test) {
     stored,
     tables,
     until,
+    warnings,
     zone,
   }
 }

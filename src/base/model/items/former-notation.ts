@@ -1,3 +1,4 @@
+import { hasOtherEncoding } from './item-id.js'
 import { canonicalItemKey, mayNeedNormalising } from './item-key.js'
 import { definitionHash } from './large-item.js'
 
@@ -6,6 +7,7 @@ const FULL_NAME = /"minecraft:[^"\\]*":/
 
 /** A cheap test for keys that an earlier version may have written. It is also true for some current keys. */
 function isInFormerNotation(key: string): boolean {
+  if (hasOtherEncoding(key)) return true
   if (!key.endsWith('}')) return false
   return (key.includes('"minecraft:') && FULL_NAME.test(key)) || mayNeedNormalising(key)
 }
@@ -17,7 +19,7 @@ function isInFormerNotation(key: string): boolean {
 export function inPresentNotation(key: string): string {
   if (!isInFormerNotation(key)) return key
   const present = canonicalIfReadable(key)
-  return definitionHash(present) === undefined ? present : key
+  return definitionHash(present) === definitionHash(key) ? present : key
 }
 
 /** A later version may have written a key that this one cannot parse. */

@@ -11,6 +11,8 @@ export const PLAIN_ITEM_ID = /^[a-z0-9_.-]+:[a-z0-9_./-]+$/
 const NAMESPACE = /^[a-z0-9_.-]+$/
 const PATH = /^[a-z0-9_./-]+$/
 const PATH_WITH_CAPITALS = /^[A-Za-z0-9_./-]+$/
+/** Matches the id at the start of a key, if it has quotes. */
+const QUOTED_ID = /^[^"{]*"(?:[^"\\]|\\.)*"/
 /** Matches the text before an item's data or the quoted part of its id. */
 const BARE = /[^"{[]*/y
 
@@ -25,7 +27,8 @@ export function readItemId(scanner: ItemScanner, namespace: string): string {
   if (scanner.text[scanner.offset] !== '"') return itemId(bare, namespace, scanner, start)
   const colon = bare.indexOf(':')
   if (bare !== '' && colon !== bare.length - 1) scanner.fail("':' expected before the quotes of an id")
-  const name = scanner.string()
+  // Accented letters have two encodings, which look alike.
+  const name = scanner.string().normalize('NFC')
   if (name === '') scanner.fail('the name in quotes is empty', start)
   const own = colon < 0 ? namespace : bare.slice(0, colon)
   if (!NAMESPACE.test(own)) scanner.fail(`${quoted(own)} is no namespace: a-z 0-9 _ . - are`, start)
@@ -62,6 +65,12 @@ export function canonicalItemId(text: unknown, namespace: string): string {
   const id = readItemId(scanner, namespace)
   if (scanner.offset < text.length) scanner.fail('text after the end of the id')
   return id
+}
+
+/** Whether the id in a key has characters that Unicode also encodes in another way. Only a quoted id can. */
+export function hasOtherEncoding(key: string): boolean {
+  const id = QUOTED_ID.exec(key)?.[0]
+  return id !== undefined && (id !== id.normalize('NFC') || id !== id.normalize('NFD'))
 }
 
 /** Drops the quotes that a canonical id has only because of its capitals, to spell the id as its game does. */

@@ -143,7 +143,7 @@ function missing(key: string): DefinitionMissingError {
 
 /**
  * Returns the keys under which earlier versions may have stored the item: with the game's components named in full, with
- * mixed lists wrapped as in binary NBT, or with the data exactly as it is given here.
+ * mixed lists wrapped as in binary NBT, with the data exactly as it is given here, or with the accents of its id decomposed.
  */
 export function formerItemKeys(item: string | ItemKey, namespace = DEFAULT_NAMESPACE): string[] {
   const literal = item instanceof PreparedItem ? item.text : literalText(item, namespace)
@@ -151,6 +151,7 @@ export function formerItemKeys(item: string | ItemKey, namespace = DEFAULT_NAMES
   const present = textOf(id, components)
   const former = new Set([literal, textOf(id, withLongNames(components))])
   if (present.includes('[')) former.add(textOf(id, withWrappedLists(components)))
+  former.add(textOf(id.normalize('NFD'), components))
   former.delete(present)
   return [...former].filter((text) => Buffer.byteLength(text) <= MAX_ITEM_BYTES).map(keyOfItemText)
 }

@@ -74,12 +74,17 @@ export class RenamedIds implements ItemNames {
     this.revision += 1
     this.targets.clear()
     this.sources.clear()
-    for (const { from, to } of renames) {
-      this.targets.set(from, to)
-      const sources = this.sources.get(to)
-      if (sources) sources.push(from)
-      else this.sources.set(to, [from])
-    }
+    // A stored rename may have its accents decomposed, and holds for the composed id too.
+    for (const { from, to } of renames)
+      for (const source of [from, from.normalize('NFC')]) this.add(source, to.normalize('NFC'))
+  }
+
+  private add(from: string, to: string): void {
+    if (from === to || this.targets.has(from)) return
+    this.targets.set(from, to)
+    const sources = this.sources.get(to)
+    if (sources) sources.push(from)
+    else this.sources.set(to, [from])
   }
 
   current(key: string): string {

@@ -51,6 +51,7 @@ public final class InventorySession implements AutoCloseable {
     private final SessionContext context;
     private final ThreadGuard guard;
     private final Saver saver;
+    private final ItemContainer inventory;
     private final Account account;
     private final OfferQueue offers = new OfferQueue();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
@@ -85,6 +86,7 @@ public final class InventorySession implements AutoCloseable {
                 client, scope, options, thread, () -> !hasEnded(), this::isIdle, this::fail, this::close);
         this.guard = new ThreadGuard(context);
         this.saver = saverOf.apply(context);
+        this.inventory = inventory;
         this.account = new Account(scope, inventory, this::keep);
     }
 
@@ -149,7 +151,8 @@ public final class InventorySession implements AutoCloseable {
 
     /**
      * Completes after {@link #close}, which with a {@link SaveStore} includes the last save. It fails if the session ends
-     * in any other way, as when the player logs in elsewhere or the server leaves the mesh. The stamp stays valid.
+     * in any other way, as when the player logs in elsewhere or the server leaves the mesh. The stamp stays valid, and a
+     * {@link StoredInventory} is then emptied after its last snapshot.
      */
     public CompletableFuture<Void> ended() {
         return ended.copy();
@@ -314,6 +317,14 @@ public final class InventorySession implements AutoCloseable {
         if (mark != null) {
             saved = account.isMoving() ? saver.finishWithinMove() : saveLast.get();
             saver.ended();
+        }
+        if (client.custody().release(inventory, this) && reason != null && ready.isDone()) {
+            // The stored save still has the items. Within a move, the inventory's own method has to return first.
+            if (account.isMoving()) {
+                thread.execute(saver::emptyInventory);
+            } else {
+                saver.emptyInventory();
+            }
         }
         client.sessions().remove(scope, this);
         ready.completeExceptionally(reason == null ? closedError() : reason);
@@ -504,6 +515,12 @@ public final class InventorySession implements AutoCloseable {
     InventorySession begin() {
         if (!saver.ownsSave() && context.options().isGameThread() != null) {
             guard.check("open()");
+        }
+        try {
+            client.custody().claim(inventory, this);
+        } catch (SiloMeshException shared) {
+            fail(shared);
+            return this;
         }
         InventorySession earlier = client.sessions().put(scope, this);
         if (earlier != null) {

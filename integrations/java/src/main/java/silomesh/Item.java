@@ -1,5 +1,6 @@
 package silomesh;
 
+import java.text.Normalizer;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -141,7 +142,9 @@ public final class Item {
 
     private Identity identify() {
         // The node knows the default namespace of its mesh, and has left it out already.
-        String id = key() == null ? ItemData.withoutNamespace(shortId()) : shortId();
+        String given = key() == null ? ItemData.withoutNamespace(shortId()) : shortId();
+        // The node takes both encodings of an accented letter for one item.
+        String id = Normalizer.normalize(given, Normalizer.Form.NFC);
         if (fields.containsKey("incomplete")) {
             return new Identity(key(), id.hashCode());
         }

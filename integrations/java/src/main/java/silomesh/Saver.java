@@ -98,6 +98,9 @@ abstract class Saver {
         return CompletableFuture.completedFuture(null);
     }
 
+    /** Removes the live items after an unwanted end. An engine goes on saving its inventories, so they keep theirs. */
+    void emptyInventory() {}
+
     /** The session has ended, and any last save has begun. */
     void ended() {
         leave(kept != null && !kept.isClosed());

@@ -70,6 +70,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
     private final StoreThreads storeThreads = new StoreThreads();
     private final LastSaves lastSaves = new LastSaves();
+    private final Custody custody = new Custody();
     private final FailedScopes failedScopes = new FailedScopes();
     /** The few calls of sessions whose use on a wrong thread has been logged. */
     private final Set<String> warnedCalls = ConcurrentHashMap.newKeySet();
@@ -429,6 +430,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     StoreThreads storeThreads() {
         return storeThreads;
+    }
+
+    Custody custody() {
+        return custody;
     }
 
     LastSaves lastSaves() {

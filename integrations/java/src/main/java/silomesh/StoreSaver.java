@@ -219,6 +219,15 @@ final class StoreSaver extends Saver {
     }
 
     @Override
+    void emptyInventory() {
+        GameThread.run(() -> Map.copyOf(inventory.itemCounts()).forEach((item, count) -> {
+            if (count > 0) {
+                GameThread.run(() -> inventory.extract(item, count));
+            }
+        }));
+    }
+
+    @Override
     CompletableFuture<?> write() {
         boolean isLive = session.isLive().getAsBoolean();
         watchLater();

@@ -17,10 +17,9 @@ public interface StoredInventory extends ItemContainer {
     default void beforeLastSave() {}
 
     /**
-     * All items by kind, or null. With them, a game that outlives a take-over tells the operator which items may exist
-     * twice, and otherwise only whose. It is called with every snapshot.
+     * All items by kind. A session that ends against the game's will extracts them after its last snapshot, so that a
+     * character who plays on cannot hand them out again. A game that outlives a take-over also tells the operator which
+     * of them may exist twice. It is called with every snapshot.
      */
-    default Map<Item, Long> itemCounts() {
-        return null;
-    }
+    Map<Item, Long> itemCounts();
 }

@@ -34,6 +34,11 @@ final class ItemTest extends NodeFixture {
     }
 
     @Test
+    void bothEncodingsOfAnAccentAreOneItem() {
+        assertEquals(Item.of("game:\"\u00e9p\u00e9e\"", Map.of()), Item.of("game:\"e\u0301pe\u0301e\"", Map.of()));
+    }
+
+    @Test
     void theNodeReadsAnUnusualTextBeforeTheInventorySeesIt() throws Exception {
         Item stack = Item.of("{id:\"minecraft:sword\",count:1,components:{damage:0x10}}");
         assertFalse(stack.isComplete());

@@ -48,6 +48,27 @@ final class SecondLoginTest extends NodeFixture {
         assertFalse(later.wasTakenOver());
         assertEquals(4, second.gems);
         assertEquals("SCOPE_CLOSED", codeOf(earlier.ended()));
+        assertEquals(0, first.gems);
+    }
+
+    @Test
+    void aGameThatClosesItsSessionKeepsTheLiveItems() throws Exception {
+        InventorySession session = player(lobby).load(store, first);
+        await(session.ready());
+        GAME.execute(session::close);
+        await(session.ended());
+        assertEquals(64, first.gems);
+    }
+
+    @Test
+    void anotherPlayerCannotLoadIntoTheSameInventory() throws Exception {
+        InventorySession session = player(lobby).load(store, first);
+        await(session.ready());
+        first.gems = 4;
+        InventorySession other = InventorySession.builder(lobby, Scope.player("other")).load(new FaultyStore(), first);
+        assertEquals("INVALID_ARGUMENT", codeOf(other.ready()));
+        assertEquals(4, first.gems);
+        assertTrue(session.isReady());
     }
 
     @Test

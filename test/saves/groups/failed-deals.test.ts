@@ -1,0 +1,111 @@
+import t from 'tap'
+import { slotContainer } from '../../../src/server.js'
+import { TestMesh } from '../../../src/testing.js'
+import { GEM, gems, world } from './world.js'
+
+const FAILED = { code: 'SAVE_GROUP_ENDED', reason: 'failed-deal' }
+
+t.test('a callback that throws after a change is not stored, nor are the deals tied to it', async (t) => {
+  const { ann, banked, bob, give, logIn, mesh, stored, zone } = await world(t)
+  const cy = await logIn('cy')
+  give(cy, ann, 7)
+  const change = () => {
+    ann.session.storage('bank', { by: 'bag' }).insert(GEM, 3)
+    bob.state.bag[GEM] = 105
+    throw new Error('a bug')
+  }
+  t.throws(() => zone.together([ann.session, bob.session], change), /a bug/)
+  for (const { session, state } of [ann, bob, cy]) {
+    t.has(session.signal.reason, FAILED)
+    t.equal(gems(state), 0)
+  }
+  await mesh.pass(15_000)
+  t.same([...(await stored('ann', 'bob', 'cy')), banked()], [100, 100, 100, 0])
+  t.equal(gems((await logIn('ann')).state), 100)
+})
+
+t.test('any part of a state counts as a change, also with one session, a logout or a promise', async (t) => {
+  const { ann, bob, logIn, mesh, read, zone } = await world(t)
+  const fail = (): never => {
+    throw new Error('a bug')
+  }
+  const cy = await logIn('cy')
+  const cases = [
+    { who: ann, end: fail },
+    { who: bob, end: () => Promise.resolve() },
+    { who: cy, end: () => [cy.session.close().catch(() => undefined), fail()] },
+  ]
+  for (const { end, who } of cases) {
+    const change = () => {
+      who.state.luck = 7
+      return end()
+    }
+    t.throws(() => zone.together([who.session], change))
+    t.has(who.session.signal.reason, FAILED)
+  }
+  await mesh.pass(15_000)
+  for (const id of ['ann', 'bob', 'cy']) t.equal((await read(id)).state.state.luck, undefined)
+})
+
+t.test('a callback that throws with every state as it was ends nobody', async (t) => {
+  const { ann, bob, give, stored, until, zone } = await world(t)
+  ann.state.bag.stone = 1
+  give(ann, bob, 10)
+  const change = () => {
+    delete ann.state.bag[GEM]
+    ann.state.bag[GEM] = 90
+    throw new Error('too poor')
+  }
+  t.throws(() => zone.together([ann.session, bob.session], change), /too poor/)
+  await until(bob.session.save())
+  t.same(await stored('ann', 'bob'), [90, 110])
+})
+
+t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
+  const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
+  t.throws(() => give(ann, bob, 101), /"bag" of player:ann has -1 of minecraft:gem/)
+  const [cy, chunk] = [await logIn('cy'), await until(zone.loadChunk('chunk'))]
+  give(chunk, cy, 101)
+  await mesh.pass(15_000)
+  for (const { session } of [ann, bob, cy, chunk]) t.has(session.signal.reason, FAILED)
+  t.same(await stored('ann', 'bob', 'cy', 'chunk'), [100, 100, 100, 100])
+})
+
+t.test('a negative count is saved and reported outside deals, which may only raise it', async (t) => {
+  const { ann, bob, give, stored, until, warnings } = await world(t)
+  ann.state.bag[GEM] = -20
+  await until(ann.session.save())
+  t.match(
+    warnings.filter((line) => line.includes('has -20')),
+    [/player:ann.*saved like that/],
+  )
+  give(bob, ann, 5)
+  await until(ann.session.save())
+  t.throws(() => give(ann, bob, 1), /has -16/)
+  t.same(await stored('ann', 'bob'), [-15, 95])
+})
+
+t.test('a slot below zero is an overdraft, although it reads as empty', async (t) => {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  type Slot = { item: string; amount: number }
+  const zone = await mesh.startServer('zone', {
+    player: {
+      create: () => [{ item: GEM, amount: 5 }],
+      inventory: (slots: Slot[]) =>
+        slotContainer<Slot>(slots, {
+          size: 9,
+          read: (slot) => slot,
+          make: ({ text }, amount) => ({ item: text, amount }),
+          stackSize: () => 64,
+        }),
+    },
+  })
+  const [ann, bob] = await mesh.passUntil(Promise.all([zone.logIn('ann'), zone.logIn('bob')]))
+  const change = () => {
+    ann.state[0]!.amount -= 8
+    bob.state[0]!.amount += 8
+  }
+  t.throws(() => zone.together([ann.session, bob.session], change), /has -3 of minecraft:gem/)
+  t.same(bob.state, [null])
+})
