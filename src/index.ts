@@ -161,6 +161,7 @@ export {
   BackendRefusedError,
   BackendSchemaError,
   BackendTlsError,
+  BackendUnreachableError,
   CertificateError,
   CheckpointForeignError,
   CheckpointTooOldError,
@@ -200,6 +201,7 @@ export {
   NoQuorumError,
   NotConnectedError,
   NotFoundError,
+  NotLoadedError,
   NotRunningError,
   ObserverError,
   OutcomeUnknownError,
@@ -248,7 +250,12 @@ export {
   SyncEventType,
   type VectorClock,
 } from './base/model/event.js'
-export type { EventFilter, EventStreamOptions, SyncSubscriber } from './base/model/subscriber.js'
+export type {
+  EventFilter,
+  EventStreamOptions,
+  SyncListener,
+  SyncSubscriber,
+} from './base/model/subscriber.js'
 export { SeenEvents } from './items/events/seen-events.js'
 export { readStorageEvent, type StorageEventContent } from './items/events/storage-event.js'
 export type { Publication } from './items/shared/publications.js'

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { inspect, isDeepStrictEqual } from 'node:util'
+import { NotLoadedError } from '../src/base/model/errors.js'
 
 interface UntilOptions<Value> {
   /** The awaited value. By default any truthy value ends the wait. */
@@ -13,6 +14,16 @@ interface UntilOptions<Value> {
   readonly what?: string
 }
 
+/** A server that has yet to load refuses reads, and that refusal then stands for the value. */
+async function lookIfLoaded<Value>(look: () => Value | Promise<Value>): Promise<Value | NotLoadedError> {
+  try {
+    return await look()
+  } catch (error) {
+    if (error instanceof NotLoadedError) return error
+    throw error
+  }
+}
+
 /** Polls `look` and resolves to its value, or fails with the last value that it has seen. */
 export async function until<Value>(
   look: () => Value | Promise<Value>,
@@ -21,8 +32,9 @@ export async function until<Value>(
   const { mesh, stepMs = mesh ? 50 : 20, timeoutMs = 180_000, what = String(look) } = options
   const startedMs = performance.now()
   for (let steps = 0; ; steps++) {
-    const value = await look()
-    if ('is' in options ? isDeepStrictEqual(value, options.is) : value) return value as NonNullable<Value>
+    const value = await lookIfLoaded(look)
+    const isThere = 'is' in options ? isDeepStrictEqual(value, options.is) : value
+    if (isThere && !(value instanceof NotLoadedError)) return value as NonNullable<Value>
     if ((mesh ? steps * stepMs : performance.now() - startedMs) >= timeoutMs) {
       const awaited = 'is' in options ? ` instead of ${inspect(options.is)}` : ''
       throw new Error(`after ${timeoutMs} ms, ${what} is still ${inspect(value)}${awaited}`)

@@ -32,9 +32,13 @@ const codec: StateCodec<Titles> = {
     ),
 }
 
-/** Merges concurrent changes by keeping the titles of both servers, in a canonical order. */
+/**
+ * Keeps the titles of both servers, in a canonical order. Each server resolves for itself, so the result must not depend on
+ * which state is the local one: of two titles for one storage, the later in the alphabet wins.
+ */
 const resolver: StateResolver<Titles> = {
-  resolve: (local, remote) => Object.fromEntries(Object.entries({ ...local, ...remote }).sort()),
+  resolve: (local, remote) =>
+    Object.fromEntries([...Object.entries(local), ...Object.entries(remote)].sort()),
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'titles-'))

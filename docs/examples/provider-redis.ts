@@ -17,7 +17,6 @@ async function connect(serverId: string) {
     node: { secret, backend: { type: 'redis', url } },
   })
   await provider.connect(localServer)
-  await provider.node.ready
   return provider
 }
 

@@ -52,8 +52,12 @@ for await (const page of chest.watch({ limit: 54 })) {
 }
 log(await onClick(session, 'chest', 'emerald'))
 
-// New stock comes out of no save, so a one-sided deposit is right for it.
-node.storage('shop').deposit('diamond', 1)
+// Servers that start together would each find the shop empty, so they take turns.
+await node.locks.executeAtomic('stock the shop', () => {
+  const shop = node.storage('shop')
+  // New stock comes out of no save, so a one-sided deposit is right for it.
+  if (shop.quantity('diamond') === 0n) shop.deposit('diamond', 1)
+})
 
 for (const _click of [1, 2]) {
   try {

@@ -62,7 +62,7 @@ export class MeshContender extends Contender {
 
   protected async quantity(): Promise<bigint> {
     let sum = 0n
-    for (const { quantity } of this.storage.items()) sum += quantity
+    for (const { quantity } of this.storage.visibleItems()) sum += quantity
     return sum
   }
 

@@ -66,7 +66,7 @@ async function touch(players: Players): Promise<number> {
   for (const number of numbersOf(players)) {
     const [storage, item] = [storageName(number), itemName(number, 0)]
     const beganMs = performance.now()
-    const quantity = node.storage(storage).quantity(item)
+    const quantity = node.storage(storage).visible(item)
     times.push(performance.now() - beganMs)
     if (quantity === 0n) throw new Error(`${storage} has no ${item}`)
     if (times.length % 100 === 0) await delay(1)

@@ -63,7 +63,7 @@ async function measure(size: number, line: (text: string) => void) {
   const joiner = await fleet.start()
   await fleet.pass(JOIN_SECONDS * 1_000)
   const joinBytes = Math.round(fleet.takeTraffic().bytes - (idle.bytes * JOIN_SECONDS) / IDLE_SECONDS)
-  const hasJoined = isFormed(fleet) && joiner.node.storage('vault').quantity('diamond') > 0n
+  const hasJoined = isFormed(fleet) && joiner.node.storage('vault').visible('diamond') > 0n
   step('one join', `${Math.round(joinBytes / 1_000)} kB in the whole mesh`)
 
   const afterDeaths = await killMany(fleet)

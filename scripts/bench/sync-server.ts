@@ -97,7 +97,7 @@ async function resume({
 function content(): string {
   let sum = 0n
   let items = 0
-  for (const { quantity } of running().storage('vault').items()) {
+  for (const { quantity } of running().storage('vault').visibleItems()) {
     sum += quantity
     items += 1
   }

@@ -29,7 +29,7 @@ async function deposit({ storage, items, amount }: { storage: string; items: num
 /** Until this server sees so much of each item. */
 async function sees({ storage, items, amount }: { storage: string; items: number; amount: number }) {
   for (let position = 0; position < items; position++) {
-    while (node.storage(storage).quantity(itemKey(position)) < BigInt(amount)) await delay(POLL_MS)
+    while (node.storage(storage).visible(itemKey(position)) < BigInt(amount)) await delay(POLL_MS)
   }
 }
 

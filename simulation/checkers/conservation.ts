@@ -21,7 +21,7 @@ export function conservation(run: Run): Checker {
           if (!run.hosts(server.number, place)) continue
           for (const item of items.get(place.storage) ?? []) {
             const { least, most } = bounds.get(keyOf(place.storage, item)) ?? { least: 0n, most: 0n }
-            const found = run.storage(node, place).quantity(item)
+            const found = run.storage(node, place).visible(item)
             run.checked('C1')
             if (found >= least && found <= most) continue
             run.fail(
@@ -51,7 +51,7 @@ function checkMoves(
   for (const item of new Set(shared.flatMap(({ storage }) => [...(items.get(storage) ?? [])]))) {
     const { least, most } = sums.get(keyOf('shared', item)) ?? { least: 0n, most: 0n }
     let found = 0n
-    for (const place of shared) found += run.storage(node, place).quantity(item)
+    for (const place of shared) found += run.storage(node, place).visible(item)
     run.checked('W14')
     if (found >= least && found <= most) continue
     const allowed = `the operations other than moves allow ${least} to ${most}`

@@ -20,7 +20,7 @@ export function crossedOnce(run: Run): Checker {
           run.fail('H2', `nobody hosts ${place.world} any more`, undefined)
           return
         }
-        const items = run.storage(host.node!, place).items()
+        const items = run.storage(host.node!, place).visibleItems()
         for (const { item, quantity } of items) found.set(item, (found.get(item) ?? 0n) + quantity)
       }
       for (const [item, { least, most }] of run.transfers.bounds()) {

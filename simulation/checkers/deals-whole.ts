@@ -30,7 +30,7 @@ export function dealsWhole(run: Run): Checker {
       if (players.length === saves.length) return
       const given = players.reduce((sum, { state }) => sum + KIT[ORE]! - heldIn(state, ORE), 0)
       for (const { node, number } of run.members) {
-        const banked = node?.storage(DEPOT).quantity(ORE) ?? 0n
+        const banked = node?.storage(DEPOT).visible(ORE) ?? 0n
         if (banked > given)
           run.fail(
             'U13',
@@ -87,7 +87,7 @@ export function whyNotAtRest(run: Run): string | undefined {
 }
 
 export function bankedOn(node: MeshNode): Counts {
-  const banked = (item: string) => node.storage(DEPOT).quantity(item) + node.storage(EXCHANGE).quantity(item)
+  const banked = (item: string) => node.storage(DEPOT).visible(item) + node.storage(EXCHANGE).visible(item)
   return Object.fromEntries(Object.keys(KIT).map((item) => [item, Number(banked(item))]))
 }
 

@@ -37,7 +37,7 @@ export function checkHistoryWhole(
 ): Set<string> {
   const shown = checkShownOnce(run, found)
   for (const { mustBeKept, serverId, storage, timeMs } of thefts) {
-    const isHeld = node.storage(storage).quantity(LOOT) > 0n
+    const isHeld = node.storage(storage).visible(LOOT) > 0n
     const fail = (what: string) => run.fail('G4', `the line of ${storage} on ${serverId} ${what}`, undefined)
     if (shown.has(storage) && !isHeld) fail('has outlived its write')
     if (shown.has(storage) || !isHeld) continue
@@ -63,7 +63,7 @@ export function checkTheftsReversed(
   due: ReadonlySet<string>,
 ): void {
   for (const { storage } of thefts) {
-    const quantity = node.storage(storage).quantity(LOOT)
+    const quantity = node.storage(storage).visible(LOOT)
     const isUntouched = quantity === 0n || quantity === HONEST_AMOUNT + THEFT_AMOUNT
     run.checked('G5')
     if (quantity !== HONEST_AMOUNT && (due.has(storage) || !isUntouched))

@@ -43,7 +43,7 @@ export function faultOfBuyer(buyer: Buyer, node: MeshNode): string | undefined {
   const where = `on ${node.identity.serverId}`
   const { debts, state } = save.contents ?? { state: { items: STARTING_ITEMS, next: 0 }, debts: [] }
   const [items, next] = [state.items + sumOfDebts(debts), state.next]
-  const inShop = node.storage(SHOP, world === undefined ? {} : { world }).quantity(item)
+  const inShop = node.storage(SHOP, world === undefined ? {} : { world }).visible(item)
   const missing = BigInt(STARTING_ITEMS - items) - inShop
   if (missing < taken.least || missing > taken.most)
     return `${where}, ${name} has ${items} and the shop ${inShop}, after others took ${taken.least} to ${taken.most}`

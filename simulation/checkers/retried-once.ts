@@ -25,7 +25,7 @@ export function faultInOrders(orders: readonly Order[], nodes: readonly MeshNode
   for (const node of nodes) {
     const { serverId } = node.identity
     const reported = new Map(node.duplicates.list().map((duplicate) => [duplicate.operationId, duplicate]))
-    const quantities = orders.map(({ item }) => node.storage(ORDERS).quantity(item))
+    const quantities = orders.map(({ item }) => node.storage(ORDERS).visible(item))
     for (const [position, order] of orders.entries()) {
       const fault = faultIn(order, quantities[position]!, reported.get(order.id))
       if (fault) return `on ${serverId}, ${order.id} (${order.kind} of ${order.amount}) ${fault}`

@@ -22,7 +22,7 @@ export function checkReversedOnce(
   due: readonly (string | undefined)[],
 ): void {
   for (const { change, storage } of cheats) {
-    const remaining = node.storage(storage).quantity(LOOT) - HONEST_AMOUNT
+    const remaining = node.storage(storage).visible(LOOT) - HONEST_AMOUNT
     run.checked('G3')
     if (remaining === 0n || (remaining === change && !due.includes(storage))) continue
     run.fail('G3', `rollbacks have left ${remaining} of a change by ${change} in ${storage}`, undefined)

@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../src/base/model/identity.js'
 import { MAX_CLOCK_OFFSET_MS } from '../../src/mesh/gossip/core/mesh-time.js'
 import { inspect } from '../../src/node/inspect.js'
+import { coreOf } from '../../src/node/internals.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { Partition } from '../../src/state/partition/partition.js'
 import { DISTURBS_TIME } from '../run/expiry-options.js'
@@ -48,7 +49,7 @@ export function timesToLive(run: Run): Checker {
     if (!mustShow && !mustHide && !isCalm) return
     for (const { name, node, number } of run.cluster.servers) {
       if (node === undefined) continue
-      const isVisible = node.state.get(key) !== undefined
+      const isVisible = coreOf(node).state.get(key) !== undefined
       run.checked('K3')
       if (mustHide && isVisible)
         run.fail('K3', `${name} still shows ${key} after ${ageMs} ms of ${timeToLiveMs}`, number)

@@ -366,6 +366,7 @@ export const EXPECTED = {
     M2: 'must occur',
     N3: 'must occur',
     N4: 'must occur',
+    N5: 'must occur',
     O1: 'must occur',
     P1: 'must occur',
     P2: 'must occur',

@@ -3,6 +3,7 @@ import type { DigestMessage } from '../../src/mesh/gossip/core/messages.js'
 import { LoadWatch } from '../../src/mesh/membership/core/load-watch.js'
 import { Joining } from '../../src/mesh/membership/joining.js'
 import { MeshView } from '../../src/mesh/membership/mesh-view.js'
+import { NodeCore } from '../../src/node/node-core.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 8, workload: 'joins' } as const
@@ -27,6 +28,14 @@ export const joinMutants: readonly Mutant[] = [
     invariant: 'N3',
     apply(run) {
       run.override(LoadWait.prototype, 'isLoading', () => () => false)
+    },
+  },
+  {
+    ...common,
+    name: 'a-new-server-reads-before-its-first-load',
+    invariant: 'N5',
+    apply(run) {
+      run.override(NodeCore.prototype, 'requireLoaded', () => () => undefined)
     },
   },
   {

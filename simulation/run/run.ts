@@ -1,3 +1,4 @@
+import type { SyncEvent } from '../../src/base/model/event.js'
 import { RETIRED_FILE } from '../../src/durable/commit/set-aside.js'
 import type { Storage } from '../../src/items/storage/storage.js'
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
@@ -299,7 +300,7 @@ export class Run {
     this.#mark(server.number, 'node runs')
     for (const listener of this.#runningListeners) listener(server, node)
     attachApplication(this, server, node)
-    node.on('event', (event) => {
+    const hear = (event: SyncEvent) => {
       if (event.type === 'SERVER_JOIN' || event.type === 'SERVER_LEAVE') return
       this.checked('E2')
       // What a store lost and a server puts back later is created once more, as the version that it was.
@@ -310,7 +311,9 @@ export class Run {
       if (events.has(event.eventId) && !mayComeBack)
         this.fail('E2', `event ${event.eventId} came twice`, server.number)
       events.add(event.eventId)
-    })
+    }
+    // Named subscribers get both kinds, and the clocks decide which kind an event is.
+    node.on('event', hear).on('earlierEvent', hear)
     node.on('mismatch', ({ serverId, replica }) => {
       if (this.alterations.explains(replica)) return
       this.fail('S1', `${server.name} reports unequal state with ${serverId} for ${replica}`, server.number)

@@ -72,7 +72,7 @@ export class SavedGame {
   whyNotWhole(node: MeshNode, isHealed: boolean): string | undefined {
     const { item, run } = this
     const [vault, bank] = this.storages(node)
-    const stored = vault.quantity(item) + bank.quantity(item)
+    const stored = vault.visible(item) + bank.visible(item)
     let [least, most] = [0n, 0n]
     for (const entry of run.ledger.entries) {
       if (entry.storage !== TAKEN || entry.item !== item || entry.void) continue

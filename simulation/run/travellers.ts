@@ -59,8 +59,8 @@ export function storedOnEachServer(run: Run): bigint[] {
   const nodes = run.cluster.servers.flatMap(({ node }) => node ?? [])
   return nodes.map((node) => {
     const host = [node, ...nodes].find(({ worlds }) => worlds.list().includes(world))
-    const inDen = host?.storage(storage, { world }).quantity(TRAVELLERS_ITEM) ?? 0n
-    return TRAVELLERS_STORAGES.reduce((sum, id) => sum + node.storage(id).quantity(TRAVELLERS_ITEM), inDen)
+    const inDen = host?.storage(storage, { world }).visible(TRAVELLERS_ITEM) ?? 0n
+    return TRAVELLERS_STORAGES.reduce((sum, id) => sum + node.storage(id).visible(TRAVELLERS_ITEM), inDen)
   })
 }
 
@@ -69,5 +69,5 @@ export function inStorages(node: MeshNode): number {
   const { storage, world } = TRAVELLERS_DEN
   const dens = node.worlds.list().includes(world) ? [node.storage(storage, { world })] : []
   const storages = [...TRAVELLERS_STORAGES.map((id) => node.storage(id)), ...dens]
-  return storages.reduce((sum, each) => sum + Number(each.quantity(TRAVELLERS_ITEM)), 0)
+  return storages.reduce((sum, each) => sum + Number(each.visible(TRAVELLERS_ITEM)), 0)
 }

@@ -8,6 +8,7 @@ import { hasCode } from './counters.js'
 /** Errors that a caller must expect while servers and links fail. */
 const EXPECTED_ERRORS = new Set([
   'NOT_RUNNING',
+  'NOT_LOADED',
   'DISK_FULL',
   'JOURNAL_FAILED',
   'OVERLOADED',

@@ -11,6 +11,7 @@ import type { Workload } from './workload.js'
 const UNKNOWN = new Set(['OUTCOME_UNKNOWN'])
 const REFUSALS = new Set([
   'NOT_RUNNING',
+  'NOT_LOADED',
   'DISK_FULL',
   'JOURNAL_FAILED',
   'OVERLOADED',

@@ -84,7 +84,7 @@ function operate(run: Run, draw: SeededRandom): void {
 function insert(run: Run, call: Call, isTransaction: boolean): void {
   const { item, most, server } = call
   atChest(run, server, (chest, node) => {
-    const before = chest.quantity(item)
+    const before = chest.visible(item)
     using transaction = chest.transaction()
     const inserted = isTransaction ? transaction.insert(item, most) : undefined
     const receipt = isTransaction ? transaction.commit() : chest.insert(item, most)
@@ -92,9 +92,9 @@ function insert(run: Run, call: Call, isTransaction: boolean): void {
     acknowledged(run, record(run, 'deposit', call, amount), receipt)
 
     const { items, kinds, perKind } = node.storages.peek(CHEST.storage)?.capacity ?? {}
-    const content = [...chest.items()]
+    const content = [...chest.visibleItems()]
     const total = content.reduce((sum, { quantity }) => sum + quantity, 0n)
-    const held = chest.quantity(item)
+    const held = chest.visible(item)
     const exceeds = total > (items ?? total) || held > (perKind ?? held)
     const addsKind = before === 0n && content.length > (kinds ?? content.length)
     const isFull = total >= (items ?? total + 1n) || held >= (perKind ?? held + 1n)
@@ -206,14 +206,14 @@ async function empty(
   chest: Storage,
   how: 'take' | 'drain',
 ): Promise<void> {
-  const items = (how === 'take' ? [ORE] : [ORE, ...run.items]).filter((item) => chest.quantity(item) > 0n)
-  const calls = items.map((item) => ({ server, item, most: chest.quantity(item) }))
+  const items = (how === 'take' ? [ORE] : [ORE, ...run.items]).filter((item) => chest.visible(item) > 0n)
+  const calls = items.map((item) => ({ server, item, most: chest.visible(item) }))
   // Rights that a former incarnation has stranded are visible, but can be had only after a fold.
   const attainable = items.map((item) => chest.attainable(item))
   const unanswered = calls.map((call) => record(run, 'withdraw', call, call.most))
   const receipt = how === 'take' ? await chest.take(ORE, calls[0]!.most) : (await chest.drain()).receipt
   for (const [index, call] of calls.entries()) {
-    const taken = call.most - chest.quantity(call.item)
+    const taken = call.most - chest.visible(call.item)
     unanswered[index]!.void = true
     acknowledged(run, record(run, 'withdraw', call, taken), receipt)
     run.checked('W20')

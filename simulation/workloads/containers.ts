@@ -124,7 +124,7 @@ export const containers: Workload = {
         .reduce((sum, { debts, state }) => sum + state.hopper + state.chest + sumOfDebts(debts), 0)
       const expected = STARTING_ITEMS * worlds.length
       for (const { name, node } of run.cluster.servers) {
-        const stored = Number(node?.storage(STORAGE).quantity(ITEM))
+        const stored = Number(node?.storage(STORAGE).visible(ITEM))
         run.checked('T4')
         if (saved + stored !== expected)
           return `the saves hold ${saved} and ${name} sees ${stored}, of ${expected}`
@@ -257,7 +257,7 @@ class Game {
           this.requireLevel(name, held() + most <= LEVELS.chest)
           this.requireLevel(
             'storage',
-            this.server.node!.storage(STORAGE).quantity(ITEM) >= most + LEVELS.storage,
+            this.server.node!.storage(STORAGE).visible(ITEM) >= most + LEVELS.storage,
           )
         }
         return change(Math.min(most, space()))

@@ -12,6 +12,7 @@ import { scatter, type Workload } from './workload.js'
 const REFUSALS = new Set([
   'INSUFFICIENT_QUANTITY',
   'NOT_RUNNING',
+  'NOT_LOADED',
   'DISK_FULL',
   'JOURNAL_FAILED',
   'OVERLOADED',
@@ -22,7 +23,14 @@ const REFUSALS = new Set([
   'SERVER_RETIRED',
 ])
 /** Errors that may come instead of an acknowledgement: the operation still counts. */
-const UNKNOWNS = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED', 'LEVEL_NOT_REACHED'])
+const UNKNOWNS = new Set([
+  'NOT_RUNNING',
+  'NOT_LOADED',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+  'LEVEL_NOT_REACHED',
+])
 /** All items that batches touch. */
 const BATCH_KINDS = 1_000
 const QUORUM_SHARE = 0.15
@@ -91,7 +99,7 @@ export function perform(
   const storage = run.storage(node, what)
   const { kind, item, amount } = what
   const named = given ?? item
-  const before = storage.quantity(named)
+  const before = storage.visible(named)
   let receipt: ReturnType<typeof storage.deposit>
   try {
     // An attribution changes how the cell names its maker, which matters where a copy changes its incarnation.
@@ -102,7 +110,7 @@ export function perform(
     if (!hasCode(error, REFUSALS)) run.fail('O2', `${kind} refused: ${textOf(error)}`, server.number)
     return
   }
-  const after = storage.quantity(named)
+  const after = storage.visible(named)
   const visible =
     kind === 'deposit'
       ? after - before <= amount && after >= before

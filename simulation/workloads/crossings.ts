@@ -48,7 +48,14 @@ const FINAL_RATE = 100_000
 /** As in the workload `transfers`; items may need a second server, and rights to them on the way to each. */
 const DRAINED_WITHIN_MS = 120_000
 /** Errors with which a node refuses an operation: it has not happened. */
-const REFUSALS = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED', 'WORLD_NOT_HOSTED'])
+const REFUSALS = new Set([
+  'NOT_RUNNING',
+  'NOT_LOADED',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+  'WORLD_NOT_HOSTED',
+])
 
 /** Transfers move items between worlds, while servers take in worlds and drop them. */
 export const crossings: Workload = {
@@ -149,7 +156,7 @@ function watchBlocked(run: Run): void {
     const { name, node } = run.cluster.servers[server]!
     if (transferId !== BLOCKED.id || node === undefined) return
     run.checked('T6')
-    const left = run.storage(node, MINE).quantity(item)
+    const left = run.storage(node, MINE).visible(item)
     if (left < BLOCKED.leaveInStorage) run.fail('T6', `${name} has left ${left} ${item} in the mine`, server)
     if (half !== 'taken') return
     run.checked('T5')
@@ -198,7 +205,7 @@ function whatIsLeft(run: Run): string | undefined {
       if (amount > 0n) return `${amount} ${item} in transit on ${name}`
     for (const [item, places] of Object.entries(LEAVES)) {
       for (const place of places) {
-        const left = run.hosts(number, place) ? run.storage(node, place).quantity(item) : 0n
+        const left = run.hosts(number, place) ? run.storage(node, place).visible(item) : 0n
         const where = `${place.storage} (${place.world})`
         if (left > 0n) return `${name} shows ${left} ${item} in ${where}; ${runs.join(', ')}`
       }

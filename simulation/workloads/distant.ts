@@ -13,6 +13,7 @@ const EXCUSED: ReadonlySet<string> = new Set([
   'CONFLICT',
   'NO_QUORUM',
   'NOT_RUNNING',
+  'NOT_LOADED',
   'NOT_CONNECTED',
   'OUTCOME_UNKNOWN',
   'OVERLOADED',

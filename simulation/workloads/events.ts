@@ -1,3 +1,4 @@
+import { coreOf } from '../../src/node/internals.js'
 import { type Run, textOf } from '../run/run.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
@@ -63,7 +64,7 @@ function setState(run: Run, number: number, key: string, value: Uint8Array): voi
       run.ask(server, `set ${key}`, receipt.durable, (error) => {
         if (error !== undefined && !hasCode(error, REFUSALS)) run.fail('O2', `set: ${textOf(error)}`, number)
       })
-      const found = node.state.get(key)
+      const found = coreOf(node).state.get(key)
       if (found === undefined || found.join() !== value.join()) {
         run.fail('R1', `${server.name} does not see the value that it has just set`, number)
       }

@@ -92,10 +92,10 @@ function ask(run: Run, server: Server<MeshNode>, operationId: string): void {
   run.cluster.within(server, (node) => {
     const storage = node.storage(STORAGE)
     const item = `sim:${operationId.replace('-', '_')}`
-    const before = storage.quantity(item)
+    const before = storage.visible(item)
     try {
       const receipt = storage.deposit(item, AMOUNT, { operationId })
-      if (storage.quantity(item) === before) return
+      if (storage.visible(item) === before) return
       const repeated = run.repeated.get(operationId) ?? { firstUs: run.nowUs, effects: 0 }
       run.repeated.set(operationId, { ...repeated, effects: repeated.effects + 1 })
       if (before > 0n) run.checked('K1')

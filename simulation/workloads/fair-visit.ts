@@ -147,7 +147,7 @@ export class FairVisit {
     const kind = random.uniform()
     if (kind < 0.3) await Promise.all([this.buyRank(session), random.chance(0.3) && session.save()])
     else if (kind < 0.6) {
-      const [offer] = node.storage(STALL).items()
+      const [offer] = node.storage(STALL).visibleItems()
       if (!offer) return
       if (this.run.options.backedOnly || random.chance(0.5))
         await stall.take(offer.item, 1, { timeoutMs: 500 })

@@ -71,7 +71,7 @@ function travel(run: Run, player: Fairgoer, random: SeededRandom, untilUs: numbe
 
 /** A debt counts against its sword, so one that has taken the wrong item shows as well as a doubled one. */
 function miscounts(players: readonly Fairgoer[], node: MeshNode): string[] {
-  const amounts = [...node.storage(STALL).items()].map(
+  const amounts = [...node.storage(STALL).visibleItems()].map(
     ({ item, quantity }) => [item, Number(quantity)] as const,
   )
   for (const { row } of players) {

@@ -91,7 +91,7 @@ function carry(run: Run, server: Server<MeshNode>, { items, places, move, draw }
 }
 
 function takeAll(storage: Storage, item: string, to: Place): Carry[] {
-  const amount = storage.quantity(item)
+  const amount = storage.visible(item)
   if (amount === 0n) return []
   return [
     { item, withdraw: amount },

@@ -1,3 +1,4 @@
+import { NotLoadedError } from '../../src/base/model/errors.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { Joining } from '../../src/mesh/membership/joining.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
@@ -13,11 +14,12 @@ const STOCK = 1_000n
 const JOINS_FROM_MS = 6_000
 /** Far less than a load takes, and far more than a write to servers that have loaded. */
 const QUORUM_TIMEOUT_MS = 1_000
+const MESSAGE = 'motd'
 const TALLY = { storage: 'tally', item: 'sim:tally' }
 
 /**
  * New servers join a stocked mesh while players play on all of them. A joiner is ready only with the whole stock, and never calls
- * a full vault empty (N3). It delays no write at QUORUM, and misses none (L2).
+ * a full vault empty (N3, N5). It delays no write at QUORUM, and misses none (L2).
  */
 export const joins: Workload = {
   name: 'joins',
@@ -58,6 +60,7 @@ class Joins {
   }
 
   private stock(node: MeshNode): void {
+    node.state.set(MESSAGE, Uint8Array.of(1))
     for (let kind = 0; kind < KINDS; kind++)
       for (let vault = 0; vault < VAULTS; vault++)
         node.storage(`stock-${vault}`).deposit(`sim:stock_${kind}`, STOCK)
@@ -81,6 +84,7 @@ class Joins {
 
   private watch(server: Server<MeshNode>, node: MeshNode): void {
     const { run } = this
+    this.look(server, node)
     run.ask(server, 'ready', node.ready, (error) => {
       if (error !== undefined) return
       run.checked('N3')
@@ -112,12 +116,36 @@ class Joins {
     const server = draw.pick(run.members)
     run.cluster.within(server, (node) => {
       const { standing } = node.status()
+      this.look(server, node)
       if (standing === 'loading') this.take(server, node, draw)
       else if (standing === 'ready') this.read(server, node)
     })
     // Only its own writes reach a former server's joiners without a backlog, so the deposits are made there.
     const writer = run.members[draw.integer(0, formerIn(run.options) - 1)]!
     run.cluster.within(writer, (node) => this.write(writer, node))
+  }
+
+  /** Reads the vault that was stocked last, and the message of the day. Each read is refused, or has all that the mesh had before the joins. */
+  private look(server: Server<MeshNode>, node: MeshNode): void {
+    const { run } = this
+    const vault = node.storage(`stock-${VAULTS - 1}`)
+    const reads = {
+      quantity: () => vault.quantity(`sim:stock_${KINDS - 1}`) > 0n,
+      items: () => [...vault.items()].length === KINDS,
+      totals: () => vault.totals().kinds === KINDS,
+      storageIds: () => node.storageIds().length >= VAULTS,
+      'state.get': () => node.state.get(MESSAGE) !== undefined,
+    }
+    for (const [name, isWhole] of Object.entries(reads)) {
+      run.checked('N5')
+      try {
+        if (!isWhole()) run.fail('N5', `${name} on ${server.name} misses what the mesh holds`, server.number)
+      } catch (error) {
+        if (!(error instanceof NotLoadedError)) throw error
+        if (node.status().standing === 'ready')
+          run.fail('N5', `${server.name} is ready, and refuses ${name}`, server.number)
+      }
+    }
   }
 
   private take(server: Server<MeshNode>, node: MeshNode, draw: SeededRandom): void {

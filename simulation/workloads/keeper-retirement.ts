@@ -17,7 +17,7 @@ const WARM_UP_MS = 12_000
 const RETRY_MS = 1_000
 const BORROW_MS = 1_000
 const FREED_WITHIN_MS = 30_000
-const SHORTAGES = new Set(['INSUFFICIENT_QUANTITY', 'INSUFFICIENT_RIGHTS', 'NOT_RUNNING'])
+const SHORTAGES = new Set(['INSUFFICIENT_QUANTITY', 'INSUFFICIENT_RIGHTS', 'NOT_RUNNING', 'NOT_LOADED'])
 
 /** What the game server on the keeper's side does. */
 const COMPANIES = ['none', 'stays', 'joins', 'departs'] as const
@@ -109,7 +109,7 @@ export class KeeperRetirement {
     const { books, run } = this
     for (const [vault, due] of books) {
       run.checked('P7')
-      const found = run.members[0]!.node!.storage(vault).quantity(ITEM)
+      const found = run.members[0]!.node!.storage(vault).visible(ITEM)
       if (found !== due) run.fail('P7', `${vault} holds ${found} instead of ${due}; ${this.told}`, 0)
     }
     void (async () => {
@@ -168,7 +168,7 @@ export class KeeperRetirement {
   }
 
   private async empty(server: Server<MeshNode>, vault: string): Promise<void> {
-    const shown = server.node?.storage(vault).quantity(ITEM) ?? 0n
+    const shown = server.node?.storage(vault).visible(ITEM) ?? 0n
     if (shown > 0n) await this.move(server, vault, -shown)
   }
 

@@ -35,7 +35,7 @@ export function requireLateWritesListed(run: Run): void {
       ([path, bytes]) => path.includes('/unsent-') && Buffer.from(bytes).includes(`"${item}"`),
     )
   const isInMesh = (item: string) =>
-    run.members.every(({ node }) => node?.storage('late').quantity(item) === 1n)
+    run.members.every(({ node }) => node?.storage('late').visible(item) === 1n)
   comeAbout(run, 'F8', 'an acknowledged write has vanished', LISTED_WITHIN_MS, () => {
     for (const { server, item } of acknowledged.get(run) ?? []) {
       run.checked('F8')

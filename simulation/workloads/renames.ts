@@ -81,7 +81,7 @@ function whatIsLeft(run: Run): string | undefined {
       const storage = run.storage(node, place)
       for (const [from, to] of run.renamed) {
         run.checked('C4')
-        if (storage.quantity(from) !== storage.quantity(to))
+        if (storage.visible(from) !== storage.visible(to))
           return `${name} counts ${from} and ${to} by themselves`
       }
     }

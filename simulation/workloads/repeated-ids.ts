@@ -162,7 +162,7 @@ export class Mall {
     if (this.closed.has(server) || !run.hosts(server.number, { storage: SHOP, world })) return
     attempt(run, server, `take ${item}`, async (node) => {
       const shop = node.storage(SHOP, world === undefined ? {} : { world })
-      const all = shop.quantity(item)
+      const all = shop.visible(item)
       const withdrawal = beside && all > 0n ? shop.withdrawNow(item, all) : shop.takeHeld(item, 1_000, {})
       // A crash may lose the withdrawal until it is durable.
       taken.most += withdrawal.amount

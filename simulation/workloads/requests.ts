@@ -234,7 +234,7 @@ class GameClient {
   }
 
   private quantity(node: MeshNode, item: string): bigint {
-    return this.run.storage(node, { world: undefined, ...this.place }).quantity(item)
+    return this.run.storage(node, { world: undefined, ...this.place }).visible(item)
   }
 }
 
@@ -263,7 +263,7 @@ class Importer {
         return `${name} reports a duplicate of an import at one server`
       for (let batch = 0; batch < IMPORT_BATCHES; batch++) {
         const times = BigInt(reports.get(`file/${batch}`) ?? 1)
-        const wrong = rowsOf(batch).find(({ item }) => node.storage(IMPORTED).quantity(item) !== times)
+        const wrong = rowsOf(batch).find(({ item }) => node.storage(IMPORTED).visible(item) !== times)
         if (wrong) return `${name} does not have ${times} of the imported ${wrong.item}`
       }
     }

@@ -36,7 +36,7 @@ export const retiredIds: Workload = {
       run.checked('W19')
       for (const { name, node } of run.cluster.servers) {
         const reported = node?.duplicates.list().filter(({ state }) => state === 'unresolved')
-        const isDoubled = (id: string) => node !== undefined && node.storage(ORDERS).quantity(itemOf(id)) > 1n
+        const isDoubled = (id: string) => node !== undefined && node.storage(ORDERS).visible(itemOf(id)) > 1n
         const hidden = orders.find(
           (id) => isDoubled(id) && !reported?.some(({ operationId }) => operationId === id),
         )

@@ -95,7 +95,7 @@ export class Shopping {
     buyer.attempted = Math.max(buyer.attempted, next + 1)
     // Others may have emptied the shop, and then the buyer fills it first.
     const isWithdrawal = draw.chance(0.5)
-    if (isWithdrawal && shop.quantity(buyer.item) < amount) {
+    if (isWithdrawal && shop.visible(buyer.item) < amount) {
       shop.deposit(buyer.item, amount, { scope })
       purse.items -= amount
       return

@@ -332,7 +332,7 @@ function noteMissedWrites({ node, run, server }: Asked, key: string, held: Lock)
   const group = inspect(node).strongGroup
   for (const write of run.strong.promisedWrites) {
     const isEarlier = write.key === key && write.group === group && write.token < held.fencingToken
-    if (isEarlier && node.state.get(writeOf(write.holder)) === undefined) write.missedBy = server.name
+    if (isEarlier && !isHeldBy(node, write.holder)) write.missedBy = server.name
   }
   requireResolvedWrites(run)
 }
@@ -352,6 +352,10 @@ function requireResolvedWrites(run: Run): void {
   }
 }
 
+function isHeldBy(node: MeshNode | undefined, holder: Parameters<typeof writeOf>[0]): boolean {
+  return node !== undefined && coreOf(node).state.get(writeOf(holder)) !== undefined
+}
+
 /**
  * A holder has what its predecessor wrote under the lock, or is told that it may not. The same goes for every earlier
  * write that its server still has (RAFT-23).
@@ -360,12 +364,12 @@ function requireEarlierWrite({ node, run, server }: Asked, key: string, held: Lo
   if (held.mayLackWrites || losesStrongKeys(run.options) || mayLoseWrites(run)) return
   const { heldWrites, lockWrites } = run.strong
   const kept = heldWrites.filter(
-    (write) => write.key === key && run.cluster.servers[write.server]!.node?.state.get(writeOf(write.holder)),
+    (write) => write.key === key && isHeldBy(run.cluster.servers[write.server]!.node, write.holder),
   )
   for (const write of [lockWrites.get(key), ...kept]) {
     if (!write || write.group !== inspect(node).strongGroup || write.token >= held.fencingToken) continue
     run.checked('RAFT-23')
-    if (node.state.get(writeOf(write.holder)) === undefined)
+    if (!isHeldBy(node, write.holder))
       run.fail(
         'RAFT-23',
         `${server.name} holds lock ${key} without the write of holder ${write.holder}`,

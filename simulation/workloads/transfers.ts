@@ -42,7 +42,7 @@ const DRAINED_WITHIN_MS = 60_000
 /** Items that can leave the ring rest on their way round, and the rights to them move from one owner to the next. */
 const RING_LEFT_WITHIN_MS = 180_000
 /** Errors with which a node refuses an operation: it has not happened. */
-const REFUSALS = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED'])
+const REFUSALS = new Set(['NOT_RUNNING', 'NOT_LOADED', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED'])
 /** Deposits and withdrawals on all servers, while transfers move the items. */
 export const transfers: Workload = {
   name: 'transfers',
@@ -164,7 +164,7 @@ function whatIsLeft(run: Run, leaves: Leaves): string | undefined {
     if (node === undefined) continue
     for (const [item, storages] of Object.entries(leaves)) {
       for (const storage of storages) {
-        const left = node.storage(storage).quantity(item)
+        const left = node.storage(storage).visible(item)
         if (left === 0n) continue
         const runs = run.cluster.servers.flatMap((server) =>
           (server.node?.transfers.progress() ?? []).map(

@@ -76,7 +76,7 @@ export class TravellingPlayer {
   fault(): string | undefined {
     if (!this.isDone) return `the player has not come to rest at ${this.visit.server.name}`
     for (const { name, node } of this.run.cluster.servers) {
-      const stock = Number(node?.storage(PLACE.storage).quantity(PLACE.item))
+      const stock = Number(node?.storage(PLACE.storage).visible(PLACE.item))
       if (node && stock + this.stored.held !== KIT)
         return `the player has ${this.stored.held} of ${KIT} items, and ${name} sees ${stock} in the storage`
     }

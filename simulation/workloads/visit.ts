@@ -40,6 +40,7 @@ export const SESSION_REFUSALS = new Set([
   'SCOPE_CLOSED',
   'ABORTED',
   'NOT_RUNNING',
+  'NOT_LOADED',
   'DISK_FULL',
   'JOURNAL_FAILED',
   'OVERLOADED',

@@ -16,6 +16,7 @@ const REFUSALS = new Set([
   'INSUFFICIENT_QUANTITY',
   'INSUFFICIENT_RIGHTS',
   'NOT_RUNNING',
+  'NOT_LOADED',
   'DISK_FULL',
   'JOURNAL_FAILED',
   'OVERLOADED',
@@ -26,7 +27,14 @@ const REFUSALS = new Set([
   'SERVER_RETIRED',
 ])
 /** Errors that may come instead of an acknowledgement: the operation still counts. */
-const UNKNOWNS = new Set(['NOT_RUNNING', 'DISK_FULL', 'JOURNAL_FAILED', 'OVERLOADED', 'LEVEL_NOT_REACHED'])
+const UNKNOWNS = new Set([
+  'NOT_RUNNING',
+  'NOT_LOADED',
+  'DISK_FULL',
+  'JOURNAL_FAILED',
+  'OVERLOADED',
+  'LEVEL_NOT_REACHED',
+])
 const INDETERMINATE = new Set(['OUTCOME_UNKNOWN'])
 const ID_SHARE = 0.4
 const QUORUM_SHARE = 0.1
@@ -150,11 +158,11 @@ function retryKind({ options }: Run, { draw, kind }: Wish): Kind {
 export function ask(run: Run, wish: Wish, kind = wish.kind): void {
   run.cluster.within(wish.server, (node) => {
     const storage = run.storage(node, wish.place)
-    const before = storage.quantity(wish.item)
+    const before = storage.visible(wish.item)
     const wasDone = isDone(run, wish)
     perform(run, node, storage, wish, kind)
     if (wasDone) run.checked('W12')
-    if (wasDone && storage.quantity(wish.item) !== before)
+    if (wasDone && storage.visible(wish.item) !== before)
       run.fail('W12', `${nameOf(wish)} took effect again`, wish.server.number)
   })
 }

@@ -48,7 +48,7 @@ class WorldHunt extends Hunt {
       if (server !== this.struck) return
       this.struck = undefined
       run.checked('H2')
-      if (chestOf(node).quantity(ITEM) > 0n)
+      if (chestOf(node).visible(ITEM) > 0n)
         run.fail(
           'H2',
           `${server.name} confirmed ${MOVING_WORLD}, and lost a withdrawal with its power`,
@@ -74,7 +74,7 @@ class WorldHunt extends Hunt {
       () => {
         this.run.cluster.within(leaver, (node) => void chestOf(node).deposit(ITEM, 1))
         this.when(
-          () => (heir.node && chestOf(heir.node).quantity(ITEM) > 0n) || undefined,
+          () => (heir.node && chestOf(heir.node).visible(ITEM) > 0n) || undefined,
           () => this.after(ASKED_MS, () => this.drop(leaver, heir)),
         )
       },
@@ -86,7 +86,7 @@ class WorldHunt extends Hunt {
     this.stalled = leaver
     const leave = async (node: MeshNode) => {
       const chest = chestOf(node)
-      if (!chest.tryWithdraw(ITEM, chest.quantity(ITEM))) throw new Error('the rights are elsewhere')
+      if (!chest.tryWithdraw(ITEM, chest.visible(ITEM))) throw new Error('the rights are elsewhere')
       await node.worlds.drop(MOVING_WORLD, { timeoutMs: TIMEOUT_MS })
     }
     let isDropped = false

@@ -47,7 +47,7 @@ export class EarlyLoans {
       // A server that is still loading does not know the quantities.
       if (!this.lacksRights(changes) || this.services.core.readiness.standing === 'loading') return
       const rest = this.read(index, waitedMs)
-      this.plan = planLoans(rest, ({ key, storage }) => storage.quantity(key))
+      this.plan = planLoans(rest, ({ key, storage }) => storage.visible(key))
       this.isPlanCurrent = true
       const own = new Set(this.plan.after.get(index)?.map(({ item }) => item))
       for (const [item, amount] of this.plan.atFirst) if (!own.has(item)) this.borrow(item, amount)
@@ -88,7 +88,7 @@ export class EarlyLoans {
           if (withdraw === undefined) return false
           const storage = this.storageOf(home, other)
           const here = storage.takeable(item)
-          return here < wholeAmount(withdraw) && here < storage.quantity(item)
+          return here < wholeAmount(withdraw) && here < storage.visible(item)
         }),
       ) === true
     )

@@ -37,7 +37,12 @@ interface Cursor {
   readonly published: readonly HandledEvents[]
   /** When the node had last heard all running servers, in wall time. Their later events may expire without arriving. */
   readonly allHeardAtMs: number
+  /** The run of the node in which the client has begun without a cursor. It gets no event from before that run. */
+  readonly begunIn?: string | undefined
 }
+
+/** In place of a cursor, this asks for all published events that are still retained. */
+const OLDEST = 'oldest'
 
 const cursorSchema = v.strictTuple([
   v.string(),
@@ -45,6 +50,7 @@ const cursorSchema = v.strictTuple([
   v.number(),
   v.array(v.strictTuple([v.string(), v.string(), v.number()])),
   v.optional(v.number()),
+  v.optional(v.string()),
 ])
 
 export interface FeedQuery {
@@ -70,7 +76,10 @@ interface Selection {
  * retains, all open compensations, and STORAGE_SYNC_FULL in place of the events that nothing retains.
  */
 export class EventFeed {
+  private readonly run: string
   private window: string
+  /** Those of the recent events that were published before the node's start. */
+  private readonly earlier = new WeakSet<FeedEvent>()
   /**
    * The newest `MAX_FEED_EVENTS` events, within `MAX_FEED_BYTES`. A client that is behind them catches up from the state.
    */
@@ -89,9 +98,11 @@ export class EventFeed {
     private readonly node: MeshNode,
     private readonly core: GameApiAccess,
   ) {
-    this.window = uuidV7(core.environment)
+    this.run = uuidV7(core.environment)
+    this.window = this.run
     this.published = HandledUpTo.now(core.durableState.partitions.byName)
     this.listen({})
+    core.on('earlierEvent', this.onEarlier)
     core.on('compensated', this.onCompensated)
     this.unlistenContainers = core.registry.containerFeed.listen((change) => {
       for (const event of syncEventsOf(change))
@@ -100,7 +111,8 @@ export class EventFeed {
   }
 
   /**
-   * Returns the events after a cursor, and waits up to `waitMs` for the first. Without a cursor it begins now.
+   * Returns the events after a cursor, and waits up to `waitMs` for the first. Without a cursor it begins now, and with `OLDEST` at the
+   * oldest retained event.
    * @throws InvalidArgumentError, Refusal
    */
   async read({ cursor, filter, limit, waitMs }: FeedQuery, signal: AbortSignal): Promise<FeedPage> {
@@ -112,9 +124,12 @@ export class EventFeed {
       this.listen({ types: ['STORAGE_DEPOSIT', 'STORAGE_WITHDRAW'] })
     }
     if (cursor === undefined)
-      return { events: this.compensations().filter(selection.passes), cursor: encodeCursor(this.head()) }
+      return {
+        events: this.compensations().filter(selection.passes),
+        cursor: encodeCursor(this.head(this.run)),
+      }
     const untilMs = clock.monotonicMs() + waitMs
-    for (let place = decodeCursor(cursor); ; ) {
+    for (let place = cursor === OLDEST ? this.oldest() : decodeCursor(cursor); ; ) {
       const { events, next } = this.isInWindow(place)
         ? this.readRecent(place, selection, limit)
         : this.readRetained(place, selection, limit)
@@ -128,6 +143,7 @@ export class EventFeed {
   stop(): void {
     for (const subscriber of this.subscribers) this.node.events.unlisten(subscriber)
     this.unlistenContainers()
+    this.core.off('earlierEvent', this.onEarlier)
     this.core.off('compensated', this.onCompensated)
   }
 
@@ -140,9 +156,9 @@ export class EventFeed {
     let { position } = from
     for (; position < this.end && events.length < limit; position++) {
       const event = this.recent.get(position)!
-      if (passes(event)) events.push(event)
+      if (passes(event) && !(from.begunIn === this.run && this.earlier.has(event))) events.push(event)
     }
-    if (position === this.end) return { events, next: this.head() }
+    if (position === this.end) return { events, next: this.head(from.begunIn) }
     return { events, next: { ...from, position, published: this.after(from, events) } }
   }
 
@@ -156,14 +172,19 @@ export class EventFeed {
     const wasCutOff = environment.clock.wallMs() - from.allHeardAtMs > config.retentionMs
     const gap =
       from.window !== '' && (wasCutOff || asksForPassingEvents(filter)) ? [parts.server.missed()] : []
-    const retained = new HandledUpTo(durableState.partitions.byName, from.published).others().filter(passes)
+    const retained = new HandledUpTo(durableState.partitions.byName, from.published)
+      .others()
+      .filter((event) => passes(event) && !(from.begunIn === this.run && parts.startLine.isEarlier(event)))
     const page = retained.slice(0, limit)
     const published = this.after(from, page)
     // This server's own events have no place in a version vector until they are numbered, so they cannot be paged.
     const isProgress = JSON.stringify(published) !== JSON.stringify(this.after(from, []))
     if (retained.length > limit && isProgress)
       return { events: [...gap, ...page], next: { ...from, window: '', published } }
-    return { events: [...gap, ...retained, ...this.compensations().filter(passes)], next: this.head() }
+    return {
+      events: [...gap, ...retained, ...this.compensations().filter(passes)],
+      next: this.head(from.begunIn),
+    }
   }
 
   private after({ published }: Cursor, events: readonly FeedEvent[]): HandledEvents[] {
@@ -172,7 +193,11 @@ export class EventFeed {
     return handled.rows()
   }
 
-  private head(): Cursor {
+  private oldest(): Cursor {
+    return { ...this.head(undefined), window: '', published: [] }
+  }
+
+  private head(begunIn: string | undefined): Cursor {
     const completeAtMs = Math.floor(this.core.environment.clock.wallMs())
     return {
       window: this.window,
@@ -180,6 +205,7 @@ export class EventFeed {
       completeAtMs,
       published: this.published.rows(),
       allHeardAtMs: this.core.events.absences.allHeardAtMs(),
+      begunIn,
     }
   }
 
@@ -189,6 +215,11 @@ export class EventFeed {
 
   private readonly onCompensated = (withdrawal: WithdrawalCase): void =>
     this.add(compensationEvent(withdrawal))
+
+  private readonly onEarlier = (event: SyncEvent): void => {
+    this.earlier.add(event)
+    this.add(event)
+  }
 
   private listen(filter: EventFilter): void {
     const subscriber: SyncSubscriber = {
@@ -263,17 +294,16 @@ function compensationEvent(withdrawal: WithdrawalCase): FeedEvent {
   }
 }
 
-function encodeCursor({ allHeardAtMs, completeAtMs, position, published, window }: Cursor): string {
-  return Buffer.from(JSON.stringify([window, position, completeAtMs, published, allHeardAtMs])).toString(
-    'base64url',
-  )
+function encodeCursor({ allHeardAtMs, begunIn, completeAtMs, position, published, window }: Cursor): string {
+  const fields = [window, position, completeAtMs, published, allHeardAtMs, begunIn ?? '']
+  return Buffer.from(JSON.stringify(fields)).toString('base64url')
 }
 
 /** @throws InvalidArgumentError */
 function decodeCursor(text: string): Cursor {
   try {
     const parsed = JSON.parse(Buffer.from(text, 'base64url').toString())
-    const [window, position, completeAtMs, published, allHeardAtMs = completeAtMs] = check(
+    const [window, position, completeAtMs, published, allHeardAtMs = completeAtMs, begunIn] = check(
       cursorSchema,
       parsed,
     )
@@ -283,6 +313,7 @@ function decodeCursor(text: string): Cursor {
       completeAtMs,
       published: published as unknown as HandledEvents[],
       allHeardAtMs,
+      begunIn,
     }
   } catch (error) {
     throw new InvalidArgumentError('cursor: pass on the cursor of the last answer, unchanged', {

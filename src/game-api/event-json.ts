@@ -60,7 +60,7 @@ function decode({ payload, type }: FeedEvent, node: MeshNode): Partial<EventOutp
     const { amount, item, quantity } = readStorageEvent({ payload })
     return { change: { item: writeItem(item, node), amount: String(amount), quantity: String(quantity) } }
   } catch (error) {
-    // An application may publish these types with a payload of its own.
+    // A later version may have written the entity.
     if (error instanceof SiloMeshError) return {}
     throw error
   }

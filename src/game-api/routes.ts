@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { isNodeStarting } from '../node/access/game-api.js'
 import { VERSION } from '../version.js'
 import type { EventFeed } from './event-feed.js'
 import { describeEvent, eventOutput, type FeedEvent } from './event-json.js'
@@ -51,6 +52,14 @@ const clientOutput = v.object({
   serverId: v.string(),
   clusterId: v.string(),
   version: v.string(),
+  starting: v.optional(
+    v.pipe(
+      v.literal(true),
+      v.description(
+        'The node is still catching up with its mesh, so ask again before reading. This lasts a minute at most.',
+      ),
+    ),
+  ),
 })
 const streamQuery = v.strictObject({
   cursor: text,
@@ -108,7 +117,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     method: 'GET',
     path: '/v1/events',
     summary:
-      'Waits for the events after a cursor. Without a cursor it returns one for the present moment at once.',
+      'Waits for the events after a cursor. Without a cursor it returns one for the present moment at once. The cursor `oldest` begins with all retained events.',
     query: pollQuery,
     output: v.object({ events: v.array(eventOutput), cursor: v.string() }),
     async handle(exchange, { feed, node }) {
@@ -143,8 +152,10 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   },
 }
 
-function describeClient(sequence: number, { identity: { clusterId, serverId } }: RouteParts['node']): string {
-  return JSON.stringify({ sequence, serverId, clusterId, version: VERSION })
+function describeClient(sequence: number, node: RouteParts['node']): string {
+  const { clusterId, serverId } = node.identity
+  const starting = isNodeStarting(node) || undefined
+  return JSON.stringify({ sequence, serverId, clusterId, version: VERSION, starting })
 }
 
 function filterOf({ types, ...entity }: Omit<v.InferOutput<typeof streamQuery>, 'cursor'>) {

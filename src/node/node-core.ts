@@ -1,7 +1,7 @@
 import type { MeshAuditor } from '../audit/mesh-auditor.js'
 import type { BackendDriver } from '../backends/driver/backend-driver.js'
 import type { ConsistencyLevel } from '../base/model/consistency.js'
-import { NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
+import { NotLoadedError, NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
 import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import { nameFreedMs } from '../base/model/timings.js'
@@ -169,6 +169,8 @@ export class NodeCore implements StorageHost {
   delayedStop: Promise<unknown> | undefined
   /** Set by `silo-mesh stop --keep-rights`, which leaves the call of `stop` to the program that owns the node. */
   keepsRightsAtStop = false
+  /** The changed entries that this server has lost by stopping, because it has no disk and nobody else holds them. */
+  droppedWrites = 0
   private hasStopped = false
 
   private constructor(
@@ -217,6 +219,7 @@ export class NodeCore implements StorageHost {
     this.events = createEvents(
       {
         hasDeparted: (server) => this.view.hasDeparted(server),
+        isReady: () => this.readiness.reached,
         config,
         environment,
         durableState,
@@ -226,7 +229,7 @@ export class NodeCore implements StorageHost {
       },
       this,
       this.standingReport.mayStand,
-      () => this.gossip.membership,
+      () => this.gossip,
     )
 
     // Replication and membership.
@@ -388,6 +391,15 @@ export class NodeCore implements StorageHost {
     if (this.membershipError) throw this.membershipError
     if (this.config.observer) throw new ObserverError()
     this.durableState.requireWritable()
+  }
+
+  /** Whether this server has a copy of its mesh, from this run or an earlier one. */
+  get hasLoaded(): boolean {
+    return !this.start.hasNeverLoaded || this.startupCheck.stage === 'loaded'
+  }
+
+  requireLoaded(): void {
+    if (!this.hasLoaded) throw new NotLoadedError()
   }
 
   groupOf(partition: Partition): WriteGroup {

@@ -57,8 +57,10 @@ export interface NodeEvents {
       by: 'local' | 'remote'
     },
   ]
-  /** An event that a server published. Each arrives once per start of this node. */
+  /** An event that a server has published since this node's start. Each arrives once. */
   event: [event: SyncEvent]
+  /** @internal An event that was published before this node's start has arrived. */
+  earlierEvent: [event: SyncEvent]
   /**
    * This server had lost writes of its own that others know, for example because a backup was restored. It continues as
    * a new replica.

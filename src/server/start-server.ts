@@ -28,6 +28,9 @@ const ANSWER_MS = 250
 /**
  * Starts a game server with the ledger, earlier saves, the recommended sessions, a log, the control socket and an orderly stop.
  * Without any settings it runs alone, and keeps everything in `./data`. See docs/guide/server.md.
+ *
+ * It resolves once the server has caught up with its mesh, or after ten seconds without it. A server with a copy from an earlier run then
+ * plays on that, and a new one refuses reads and logins until it has loaded.
  * @throws ServerRetiredError if the server learns of its retirement during this call, and `exit` has returned; ConfigError, and as `MeshNode.start` and `serveAdmin`
  */
 export async function startServer<Player, Chunk = never>(
@@ -85,8 +88,10 @@ export async function startServer<Player, Chunk = never>(
       await serveAdmin(server.node, { ...admin, saves: server.saves })
     } else if (context.variables.SILO_MESH_HTTP)
       logger.warn({}, 'the variable SILO_MESH_HTTP has no effect, because the game passes control: false')
-    serverAccess(server.node).retired.throwIfAborted()
     onAbort(interruption?.signal, () => void stopAndExit())
+    // The control socket is served first, so that an operator can ask a waiting server why it waits.
+    await serverAccess(server.node).awaitFirstLoad()
+    serverAccess(server.node).retired.throwIfAborted()
   } catch (error) {
     // A rejection would end the process with 1, before the supervision has given it the right code.
     await supervision?.exiting()

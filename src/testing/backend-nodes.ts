@@ -106,7 +106,7 @@ async function met(bench: BackendBench, nodes: readonly MeshNode[]): Promise<voi
 
 function sees(bench: BackendBench, node: MeshNode, quantity: bigint): Promise<void> {
   const { serverId } = node.identity
-  const seen = () => node.storage('vault').quantity(ITEM)
+  const seen = () => node.storage('vault').visible(ITEM)
   return bench.until(`${serverId} sees ${quantity} items`, () => seen() === quantity)
 }
 

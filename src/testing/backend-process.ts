@@ -14,7 +14,7 @@ const handlersOf = (node: MeshNode) => ({
     const taken = await node.storage('vault').withdraw(ITEM, amount)
     return taken.settled
   },
-  quantity: async () => String(node.storage('vault').quantity(ITEM)),
+  quantity: async () => String(node.storage('vault').visible(ITEM)),
   audit: async () => {
     const { outcome, servers } = await node.audit.mesh()
     return `${outcome} ${servers.length}`

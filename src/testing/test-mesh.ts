@@ -3,6 +3,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import type { Tuning } from '../base/model/tuning.js'
 import type { Environment, Scheduler } from '../base/ports/environment.js'
 import { pause } from '../base/util/deadline.js'
+import { serverAccess } from '../node/access/server.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { linkedSaves, type MemoryTable, memoryTable } from '../save-stores/memory-saves.js'
@@ -20,6 +21,8 @@ import { databaseLink } from './test-database.js'
 import { TestTime } from './test-time.js'
 
 const DISK_BYTES = 10_000_000_000
+/** It is longer than any start waits for its first load. */
+const START_TIMEOUT_MS = 120_000
 
 /** Options of a `TestMesh`. */
 export interface TestMeshOptions {
@@ -170,7 +173,14 @@ export class TestMesh implements AsyncDisposable {
     const node = await this.start(serverId, { ...kindFor({ ...ofNode, found: isFounder }), ...ofNode })
     const server = this.#server(serverId)
     const { scheduler } = server
-    return new GameServer(node, game, { ...stores, observer })
+    const started = new GameServer(node, game, { ...stores, observer })
+    try {
+      await this.passUntil(serverAccess(node).awaitFirstLoad(), { timeoutMs: START_TIMEOUT_MS })
+    } catch (error) {
+      await this.passUntil(started.stop())
+      throw error
+    }
+    return started
   }
 
   /** @internal Has the stores of that name keep their saves in this map. */

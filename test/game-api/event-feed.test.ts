@@ -137,3 +137,21 @@ t.test('a cursor of 0.8.0 is accepted', async (t) => {
   const cursor = Buffer.from(JSON.stringify(fields)).toString('base64url')
   t.same(await pollerOf(mesh, a, SALES, cursor).drain(), ['kept'])
 })
+
+t.test('what the first load brings is only for clients that ask for the past', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a')
+  await mesh.start('b')
+  mesh.crash('b')
+  mesh.cut('a', 'b')
+  await mesh.passUntil(sell(a, 'old').durable)
+  const b = await mesh.start('b')
+  const [fromNow, fromOldest] = [pollerOf(mesh, b, SALES), pollerOf(mesh, b, SALES, 'oldest')]
+  t.same([await fromNow.poll(), await fromOldest.poll()], [[], []])
+  sell(a, 'new')
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.same(await fromNow.drain(), ['new'])
+  t.same(await fromOldest.drain(), ['old', 'new'])
+  t.same(await pollerOf(mesh, b, SALES, 'oldest').drain(), ['old', 'new'], 'also after the load')
+})

@@ -26,7 +26,7 @@ async function publicObjects(node: MeshNode): Promise<Record<string, unknown>> {
   const receipt = vault.deposit('minecraft:diamond', 2n ** 70n, { by: 'player:steve' })
   await receipt.durable
   const withdrawal = await vault.withdraw('minecraft:diamond', 1)
-  const published = node.events.publish({ type: 'ANCHOR_CREATED', entityType: 'x', entityId: 'y' })
+  const published = node.events.publish({ type: 'custom:test', entityType: 'x', entityId: 'y' })
   const { anchors, audit, events, ledger, locks, members, raft, state, transfers, withdrawals } = node
   return {
     node,

@@ -103,7 +103,7 @@ t.test('three servers share one storage', async (t) => {
     for (const node of [a, b, c]) {
       for (let count = 0; count < 20; count++) {
         const published = node.events.publish({
-          type: 'ANCHOR_CREATED',
+          type: 'custom:test',
           entityType: 'anchor',
           entityId: `x${count}`,
         })

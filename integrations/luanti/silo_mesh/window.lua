@@ -106,8 +106,9 @@ local function load_page(viewer)
 			if not page.entries[1] and (viewer.after or viewer.before) then
 				viewer.after, viewer.before, viewer.is_stale = nil, nil, true
 			end
-			show(viewer)
 		end
+		-- A node that has never loaded refuses the page, and the label says why.
+		show(viewer)
 		if viewer.is_stale and viewers[viewer.name] == viewer then
 			load_page(viewer)
 		end

@@ -46,7 +46,7 @@ export class Customer {
   }
 
   banked(node: MeshNode): number {
-    return Number(node.storage(this.id).quantity(COIN))
+    return Number(node.storage(this.id).visible(COIN))
   }
 
   /** Logs in, banks some coins, loses others outside the storages, and logs out. The members then all have the writes. */

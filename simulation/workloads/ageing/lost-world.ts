@@ -24,7 +24,7 @@ export async function playLostWorld(
   await operator.start(host)
   await operator.insist('H2', host, 'stocking a world', async (node) => {
     await node.worlds.add(WORLD, LIMIT)
-    if (chestOf(node).quantity(PEARL) === 0n) chestOf(node).deposit(PEARL, pearls)
+    if (chestOf(node).visible(PEARL) === 0n) chestOf(node).deposit(PEARL, pearls)
     await node.flush()
   })
   const replica = await operator.awaitKnown(host)
@@ -40,7 +40,7 @@ export async function playLostWorld(
   await operator.start(host)
   await operator.insist('H2', host, 'adding a world', async (node) => {
     await node.worlds.add(WORLD, LIMIT)
-    if (chestOf(node).quantity(PEARL) > 0n)
+    if (chestOf(node).visible(PEARL) > 0n)
       run.fail('F15', `${host.name} has the items of its lost world in a file and in the mesh`, host.number)
     await node.worlds.drop(WORLD, { force: true })
   })

@@ -71,7 +71,7 @@ export class RollbackDesk {
       timeMs >= sinceMs &&
       !named.has(serverId) &&
       !named.has(storage) &&
-      node.storage(storage).quantity(LOOT) > 0n
+      node.storage(storage).visible(LOOT) > 0n
     const due = later.length > 0 ? [] : thefts.filter(isDue)
     checkTheftsReversed(run, node, thefts, new Set(due.map(({ storage }) => storage)))
     return later

@@ -99,7 +99,7 @@ async function restore(run: Run, game: Game, day: Day): Promise<void> {
   const { earlier, present, to, usedUp } = day
   const { node } = game
   const options: RestoreOptions = { to, saves: game.saves }
-  const stonesWith = (bag: Counts) => worthOf(bag) + Number(node.storage(YARD).quantity(STONE))
+  const stonesWith = (bag: Counts) => worthOf(bag) + Number(node.storage(YARD).visible(STONE))
   const before = stonesWith(present)
   for (let count = 1; count <= RESTORES; count++) {
     const { excess, uncovered } = await node.players.planRestore(BUILDER, options)

@@ -97,7 +97,7 @@ export async function outlastSickDisk(run: Run, town: Town, random: SeededRandom
     visitors.every(({ session }) => session.awaitedServers.length === 0),
   )
   await on(well, ({ node }) => pauseOf(node, SPREAD_MS))
-  const banked = Number(town.games.get(well)!.node.storage(SAFE).quantity(COIN))
+  const banked = Number(town.games.get(well)!.node.storage(SAFE).visible(COIN))
   const total = visitors.reduce((sum, { state }) => sum + (state.boxes.bag![COIN] ?? 0), banked)
   run.checked('U17')
   if (total !== COINS + 1) run.fail('U17', `${COINS + 1} coins have become ${total}`, sick)

@@ -51,7 +51,7 @@ export class Players {
   /** Only the moves that a disposable server has left unsaved may have doubled or lost an item. */
   miscount(node: MeshNode): string | undefined {
     const stocks = this.market.run.places.flatMap((place) => [
-      ...this.market.run.storage(node, place).items(),
+      ...this.market.run.storage(node, place).visibleItems(),
     ])
     const amounts = stocks.map(({ item, quantity }): [string, number] => [item, Number(quantity)])
     for (const { name, stored } of this.players) {

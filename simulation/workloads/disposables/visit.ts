@@ -180,7 +180,7 @@ export class Visit {
     const inserts = random.chance(0.5)
     const choice = inserts
       ? Object.keys(this.items)
-      : [...this.market.run.storage(node, stall).items()].map(({ item }) => item)
+      : [...this.market.run.storage(node, stall).visibleItems()].map(({ item }) => item)
     if (choice.length === 0) return
     const move = { item: random.pick(choice), surplus: inserts ? 1 : -1 }
     this.moves.push(move)

@@ -82,9 +82,9 @@ export class Calm {
     const { run, works } = this
     const pool = run.members[0]!.node!.storage(POOL)
     const item = run.items.find(
-      (each) => pool.quantity(each) > BACKLOG_SECONDS * producedPerSecond(works.plan, each),
+      (each) => pool.visible(each) > BACKLOG_SECONDS * producedPerSecond(works.plan, each),
     )
-    return item && `the pool holds ${pool.quantity(item)} ${item}`
+    return item && `the pool holds ${pool.visible(item)} ${item}`
   }
 
   private async requireFed(machines: readonly MachinePlan[], windowMs: number): Promise<void> {

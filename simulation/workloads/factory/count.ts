@@ -24,7 +24,7 @@ export function requireExactCount(run: Run, works: Works): void {
 
 function inSharedStorages(run: Run, node: MeshNode, item: string): number {
   const transit = inTransit(node)
-  const pooled = node.storage(POOL).quantity(item)
+  const pooled = node.storage(POOL).visible(item)
   return Number(namesOfItem(run, item).reduce((sum, name) => sum + (transit.get(name) ?? 0n), pooled))
 }
 
@@ -32,7 +32,7 @@ function inMachineStorages(run: Run, { plan }: Works, item: string): number {
   return plan.machines
     .filter((machine) => machine.way === 'anchor' && itemOf(machine) === item)
     .map(({ name, server }) => run.members[server]!.node!.storage(name, { world: worldOf(run, server) }))
-    .reduce((sum, storage) => sum + Number(storage.quantity(item)), 0)
+    .reduce((sum, storage) => sum + Number(storage.visible(item)), 0)
 }
 
 /** What the stored saves hold or are owed, beyond what their farms have made and their machines have not used. */

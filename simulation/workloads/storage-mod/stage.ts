@@ -25,6 +25,7 @@ const EXPECTED_ERRORS: ReadonlySet<string> = new Set([
   'NOT_CONNECTED',
   'NOT_FOUND',
   'NOT_RUNNING',
+  'NOT_LOADED',
   'OUTCOME_UNKNOWN',
   'OVERLOADED',
   'READ_LEVEL_NOT_REACHED',

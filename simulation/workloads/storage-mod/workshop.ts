@@ -61,7 +61,7 @@ export class Workshop {
     await stage.demand(absent, 'a deposit', async (node) => node.storage('bank').deposit(ruby, STACK).durable)
     await this.#requireIdle(operator, machine.hopper, 'a hopper whose excluded item was renamed')
     await stage.eventually('X12', 'a deposit after the end of a rename keeps its id', (_, node) => {
-      const rubies = node.storage('bank').quantity(ruby)
+      const rubies = node.storage('bank').visible(ruby)
       return rubies === BigInt(STACK) && node.renames.list().length === 0
         ? undefined
         : `has ${rubies} ${ruby}`
@@ -93,7 +93,7 @@ export class Workshop {
   ): Promise<void> {
     const { stage } = this
     await stage.eventually('X12', 'a deposit arrives', (_, node) =>
-      node.storage(storage).quantity(from) > 0n ? undefined : `has no ${from}`,
+      node.storage(storage).visible(from) > 0n ? undefined : `has no ${from}`,
     )
     const display = new Map([[from, BigInt(STACK)]])
     await stage.demand(viewer, 'opening a display', async (node) =>

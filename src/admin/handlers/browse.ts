@@ -18,6 +18,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
   return {
     storages_page: async (query) => toWire(await pageOfStorages(storages, query)),
     storage_lookup: async ({ storage: typed, world }) => {
+      adminAccess(node).requireLoaded()
       const wanted = openStorage(node, typed, world)
       const similar: Place[] = []
       let known = false

@@ -31,6 +31,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
       worlds: [...node.worlds.list()],
     }),
     inventory: async (only, send, signal) => {
+      access.requireLoaded()
       const onlyStorage = only.storage && checkStorageId(only.storage)
       const onlyWorld = only.world && openStorage(node, 'any', checkWorldId(only.world)).world
       const hosted = new Set<string | undefined>([undefined, ...node.worlds.list()])

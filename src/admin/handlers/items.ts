@@ -23,6 +23,7 @@ const ITEMS_A_TURN = 500
 export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<ItemRoutes> {
   return {
     storages: async (_, send, signal) => {
+      adminAccess(node).requireLoaded()
       for await (const { name, totalItems, totalKinds, world = null } of inTurns(
         listStorages(adminAccess(node).storages),
         scheduler,
@@ -103,7 +104,7 @@ export function definitionOf(node: MeshNode, key: string): string | null {
 /** What was done, and how many items there are now. */
 function describeChange(storage: Storage, { amount }: Receipt, { item, level, world }: Change) {
   const { id } = storage
-  const quantity = storage.quantity(item).toString()
+  const quantity = storage.visible(item).toString()
   return { storage: id, world: world ?? null, item, amount: amount.toString(), quantity, level }
 }
 

@@ -14,12 +14,13 @@ interface Ranked {
   readonly total: number
 }
 
-/** @throws InvalidArgumentError for a malformed item id; NotRunningError */
+/** @throws InvalidArgumentError for a malformed item id; NotRunningError, NotLoadedError */
 export async function reportSupply(served: ServedNode, query: HandlerInput<typeof supplyRoutes.supply>) {
   const { depositors: period, fresh, item, limit, search = '', sort, timeout_ms: timeoutMs } = query
   const { environment, itemScales, monitor } = served
   const { clock } = environment
   const { config, itemNames } = served.access
+  served.access.requireLoaded()
   const watch = monitor.supply
   const asked =
     item === undefined ? undefined : itemNames.current(canonicalItemId(item, config.itemNamespace))

@@ -192,6 +192,11 @@ export class BackendDriver implements Relay, StoreHost {
     return this.store?.logName
   }
 
+  /** See `CellExchange`. */
+  holdsOwnUpTo(partition: Partition): number {
+    return this.cells.holdsOwnUpTo(partition)
+  }
+
   /** What the backend has said about its settings. */
   get warnings(): readonly string[] {
     return this.keeper.warned

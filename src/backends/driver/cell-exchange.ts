@@ -74,6 +74,8 @@ export class CellExchange implements PeerLink {
   private readonly rewriting = new Rewriting()
   private readonly rows: RowCheck
   private readonly readers: PieceReaders
+  /** The last piece of this server that the backend has taken. Each partition keeps its one row. */
+  private readonly taken = new Map<string, Pick<CellPosition, 'replica' | 'to'>>()
 
   constructor(private readonly options: CellExchangeOptions) {
     this.rows = new RowCheck(options.authenticator)
@@ -122,6 +124,12 @@ export class CellExchange implements PeerLink {
   /** Whether the backend has reported its positions and has been offered everything that it lacked. */
   get isDone(): boolean {
     return this.peer?.ready === true && this.isIdle
+  }
+
+  /** The number up to which the backend is known to hold this server's writes. */
+  holdsOwnUpTo({ name, ownReplica }: Partition): number {
+    const taken = this.taken.get(name)
+    return taken?.replica === ownReplica.replica ? taken.to : 0
   }
 
   /** Control messages are dropped. The backend's positions, read at each exchange, serve the same purpose. */
@@ -198,6 +206,9 @@ export class CellExchange implements PeerLink {
         this.dropOffers()
         return true
       }
+      for (const { partition, replica, to } of pieces)
+        if (replica === this.options.partitions.get(partition)?.ownReplica.replica)
+          this.taken.set(partition, { replica, to })
       if (peer.blocked) this.options.replicator.drained(peer)
       queuedAtFirst -= pieces.length
       // A server that writes faster than the backend answers would otherwise never read. The queue that has built up during
@@ -243,6 +254,7 @@ export class CellExchange implements PeerLink {
     })
     const { replica } = partition.ownReplica
     const own = positions.find((position) => position.replica === replica)
+    this.taken.set(partition.name, { replica, to: own?.to ?? 0 })
     if (own && this.isIdle && this.rewriting.isDue(partition.name, own.pieces))
       replicator.sendAgain(peer, partition.name, replica)
   }

@@ -134,6 +134,18 @@ export class NotRunningError extends SiloMeshError {
   readonly retryable = true
 }
 
+/** This server has never loaded its mesh, so it cannot tell what is missing from what is empty. Nothing has changed. */
+export class NotLoadedError extends SiloMeshError {
+  readonly code = 'NOT_LOADED'
+  readonly retryable = true
+
+  constructor() {
+    super(
+      'this server has never loaded its mesh, so it cannot tell what the mesh holds. Try again once it is ready (`await node.ready`), and check its peers and the secret if that takes long',
+    )
+  }
+}
+
 /** A write did not reach its consistency level in time, but it remains and may reach the level later. */
 export class LevelNotReachedError extends SiloMeshError {
   readonly code = 'LEVEL_NOT_REACHED'
@@ -495,6 +507,12 @@ export class CertificateError extends DialError {
 export class BackendRefusedError extends SiloMeshError {
   readonly code: string = 'BACKEND_REFUSED'
   readonly retryable: boolean = false
+}
+
+/** A server without a disk cannot reach its backend. It has not started, or has stopped without storing its last writes. */
+export class BackendUnreachableError extends SiloMeshError {
+  readonly code = 'BACKEND_UNREACHABLE'
+  readonly retryable = true
 }
 
 /** The backend does not accept the user name or the password. Nothing was lost. */

@@ -15,8 +15,8 @@ const EVENT_TYPES = [
 ] as const
 
 /**
- * The type of a `SyncEvent`. A node emits the anchor, transfer, storage and server types itself. An application may
- * publish any of them, as well as its own types, which are `custom:` followed by up to 121 characters.
+ * The type of a `SyncEvent`. A node emits the anchor, transfer, storage and server types itself. An application
+ * publishes its own types, which are `custom:` followed by up to 121 characters. It may publish a built-in one only with that type's payload.
  *
  * STORAGE_SYNC_FULL means that events were missed or state was repaired, so anything derived from earlier events
  * must be read again. A server that does not know a type stores and forwards the event but does not deliver it.
@@ -54,7 +54,7 @@ export interface SyncEvent {
   readonly entityId: string
   /** Server id of the server where it happened. */
   readonly origin: string
-  /** Wall time at the origin, in milliseconds since the Unix epoch. */
+  /** The time at the origin, in milliseconds since the Unix epoch. */
   readonly timestampMs: number
   /**
    * What the origin had seen of this world, this event included: replica → number. `compareClocks` compares two of them.

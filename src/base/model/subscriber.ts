@@ -1,4 +1,4 @@
-import { ConflictError, InvalidArgumentError } from './errors.js'
+import { InvalidArgumentError } from './errors.js'
 import { isEventType, type SyncEvent, type SyncEventType } from './event.js'
 import { checkWorldId } from './names.js'
 
@@ -32,8 +32,8 @@ export interface EventStreamOptions extends EventFilter {
  */
 export interface SyncSubscriber extends EventFilter {
   /**
-   * Makes the subscription durable. The name must be unique on its server. A named subscriber also receives what it
-   * missed while it was not listening or the server was down, and an event that `onEvent` rejects is redelivered
+   * Makes the subscription durable. The name must be unique on its server. A new name receives all retained events, and a
+   * known one what it missed while it was not listening or the server was down, and an event that `onEvent` rejects is redelivered
    * until it succeeds.
    *
    * Published events are replayed for as long as they are retained (`retentionMs`). If other events were missed,
@@ -47,6 +47,27 @@ export interface SyncSubscriber extends EventFilter {
   onEvent(event: SyncEvent): Promise<void> | void
   /** Gets what `onEvent` has thrown, and OverloadedError when events were dropped. */
   onError?(error: unknown): void
+}
+
+/** A subscriber without a filter or a name, given as its `onEvent` alone. */
+export type SyncListener = SyncSubscriber['onEvent']
+
+/** Returns a copy of the subscriber's filter. @throws InvalidArgumentError */
+export function checkSubscriber(call: string, subscriber: SyncSubscriber): EventFilter {
+  if (typeof subscriber?.onEvent !== 'function')
+    throw new InvalidArgumentError(`${call}: a function, or a subscriber such as { onEvent }, expected`)
+  return checkEventFilter(call, subscriber)
+}
+
+/** Holds the subscriber that stands for a function, for as long as the application holds that. */
+const subscribersOfListeners = new WeakMap<SyncListener, SyncSubscriber>()
+
+/** The same function always gives the same subscriber, so that it can be unsubscribed. */
+export function subscriberOf(given: SyncSubscriber | SyncListener): SyncSubscriber {
+  if (typeof given !== 'function') return given
+  const subscriber = subscribersOfListeners.get(given) ?? { onEvent: given }
+  subscribersOfListeners.set(given, subscriber)
+  return subscriber
 }
 
 /** Copies the filter, since its owner may change the object later. @throws InvalidArgumentError */
@@ -92,9 +113,4 @@ export function asksForPassingEvents({ types }: EventFilter): boolean {
 
 function isStorageEvent(type: SyncEventType): boolean {
   return type === 'STORAGE_DEPOSIT' || type === 'STORAGE_WITHDRAW'
-}
-
-/** Returns the error for a subscriber that is already listening. */
-export function subscribedTwice(): ConflictError {
-  return new ConflictError('this subscriber is subscribed already')
 }

@@ -2,25 +2,26 @@ import type { ConsistencyLevel } from './consistency.js'
 import type { SyncEvent, SyncEventType } from './event.js'
 import type { ServerIdentity } from './identity.js'
 import type { Lock, LockOptions } from './lock.js'
-import type { EventStreamOptions, SyncSubscriber } from './subscriber.js'
+import type { EventStreamOptions, SyncListener, SyncSubscriber } from './subscriber.js'
 
 /**
  * A backend-independent interface to a mesh, with the same contract whatever carries the data. Get one from
  * `MeshNode.provider` or `createSyncProvider()`.
  *
- * Before `connect` and after `disconnect`, every other call fails with NotConnectedError. A refused call has changed
- * nothing.
+ * Before `connect` and after `disconnect`, every other call but `subscribe` and `unsubscribe` fails with NotConnectedError.
+ * A refused call has changed nothing.
  */
 export interface SyncProvider {
   /**
-   * Joins the cluster under this identity. Resolves when this server can be used; it does not wait for other servers.
-   * Idempotent for the same identity. @throws ConfigError for an identity that contradicts the configuration
+   * Joins the cluster under this identity. Resolves once this server has caught up with the cluster, or after ten seconds
+   * without it. A server that has never loaded then refuses reads with NotLoadedError until it has. Idempotent for the same identity.
+   * @throws ConfigError for an identity that contradicts the configuration; BackendUnreachableError on a server without a disk
    */
   connect(identity: ServerIdentity): Promise<void>
 
   /**
-   * Ends all subscriptions and event streams, makes earlier writes durable, and leaves. Idempotent. `connect` may follow;
-   * subscribers must then subscribe again.
+   * Ends all event streams, makes earlier writes durable, and leaves. Idempotent. Subscribers stay subscribed for the next `connect`.
+   * @throws BackendUnreachableError after it has left, if a server without a disk has lost writes and did not ask for `durability: 'memory'`
    */
   disconnect(): Promise<void>
 
@@ -38,13 +39,13 @@ export interface SyncProvider {
   publishBatch(events: readonly EventDraft[], options?: LevelOptions): Promise<SyncEvent[]>
 
   /**
-   * Calls the subscriber for each event from now on. @throws ConflictError when it is subscribed already,
-   * InvalidArgumentError for a malformed filter
+   * Calls the subscriber, or the function, for each event from now on, whenever the provider is connected. It does nothing if that
+   * is subscribed already. @throws InvalidArgumentError for a malformed filter, ConflictError for a name that is in use
    */
-  subscribe(subscriber: SyncSubscriber): void
+  subscribe(subscriber: SyncSubscriber | SyncListener): void
 
   /** Ends a subscription. It does nothing if the subscriber is not subscribed. */
-  unsubscribe(subscriber: SyncSubscriber): void
+  unsubscribe(subscriber: SyncSubscriber | SyncListener): void
 
   /**
    * Iterates over future events that match the filter, until `signal` fires, `disconnect` is called or the loop
@@ -76,7 +77,7 @@ export interface SyncProvider {
 
   /**
    * The shared value under the key; undefined when it is absent or has expired. The level says how fresh it must be.
-   * @throws ReadLevelNotReachedError, AbortedError, InvalidArgumentError
+   * @throws NotLoadedError, ReadLevelNotReachedError, AbortedError, InvalidArgumentError
    */
   getState(key: string, options?: LevelOptions): Promise<Uint8Array | undefined>
 

@@ -17,6 +17,7 @@ export interface Refusals {
 const REASONS: Readonly<Record<string, string>> = {
   INSUFFICIENT_QUANTITY: 'the server saw too few items',
   INSUFFICIENT_RIGHTS: 'other servers held the rights to the items',
+  NOT_LOADED: 'the server had yet to load its mesh',
   NO_QUORUM: 'the server reached no majority',
   NOT_FOUND: 'the anchor or transfer did not exist',
   LOCK_TIMEOUT: 'the lock did not become free in time',

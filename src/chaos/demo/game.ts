@@ -35,7 +35,7 @@ export class Game {
         this.share.add(line.storage, line.item, -line.amount)
     }
     const random = new SeededRandom(params.seed).fork(params.serverId).fork(lastNumber)
-    const view = (storage: string, item: string) => Number(node.storage(storage).quantity(item))
+    const view = (storage: string, item: string) => Number(node.storage(storage).visible(item))
     this.players = new Players(random, this.share, PLAYERS, params.seed, view)
   }
 

@@ -152,7 +152,7 @@ export class HostedPlayers {
   async runErrand({ character, kind, storages }: Errand): Promise<boolean> {
     const visit = await this.open(character)
     if (!visit) return false
-    const isEmpty = (storage: string) => this.context.node.storage(storage).quantity(COIN) === 0n
+    const isEmpty = (storage: string) => this.context.node.storage(storage).visible(COIN) === 0n
     const succeeded = await Promise.all(
       (kind === 'insert' ? storages.filter(isEmpty) : storages).map((storage) =>
         kind === 'open'

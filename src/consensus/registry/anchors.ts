@@ -94,6 +94,8 @@ export interface RegistryParts {
   readonly feed: RegistryFeed
   readonly places: AnchorPlaces
   readonly tombstones: Tombstones
+  /** See `RegistryOptions`. */
+  readonly requireLoaded?: (() => void) | undefined
   /** Whether creating an entity fails if one with its id has been deleted, as it must for the rows of an old table. */
   readonly refusesDeleted?: boolean
 }
@@ -260,7 +262,7 @@ export class Anchors {
     if (position !== undefined && world === undefined)
       throw new InvalidArgumentError('a position needs its world')
     const at = position && checkPosition(position)
-    await readBarrier(this.#parts.store, options)
+    await readBarrier(this.#parts, options)
     if (at !== undefined) return this.listAt({ world: world!, position: at, storage })
     const { store } = this.#parts
     if (storage !== undefined) {

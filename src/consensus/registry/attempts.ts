@@ -104,12 +104,16 @@ export async function change(
   }
 }
 
-/** Waits for a linearizable view if asked for. */
+/** Waits for a linearizable view if asked for. Any other read needs a server that has loaded. @throws NotLoadedError */
 export async function readBarrier(
-  store: StrongStore,
+  {
+    requireLoaded,
+    store,
+  }: { readonly store: StrongStore; readonly requireLoaded?: (() => void) | undefined },
   { linearizable, ...options }: StrongReadOptions,
 ): Promise<void> {
   if (linearizable) await store.barrier(options)
+  else requireLoaded?.()
 }
 
 /** How fresh a read of anchors or transfers must be. */

@@ -194,7 +194,7 @@ export class ContainerTransfers {
       anchor === undefined
         ? CONTAINER_TRANSFERS.prefixes
         : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
-    await readBarrier(this.#parts.store, read)
+    await readBarrier(this.#parts, read)
     return readPage(this.#parts.store, prefix, filter, ({ key }) => this.peek(lastSegment(key)))
   }
 }

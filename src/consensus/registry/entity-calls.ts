@@ -104,7 +104,7 @@ export class EntityCalls<Stored extends Entity> {
   /** Checks the options of a read, and waits until this server's copy is as fresh as they ask. */
   catchUp(call: 'get' | 'list', options: StrongReadOptions): Promise<void> {
     requireKnownOptions(`${this.kind.api}.${call}`, options, { ...STRONG_OPTIONS, linearizable: true })
-    return readBarrier(this.parts.store, options)
+    return readBarrier(this.parts, options)
   }
 
   /** @throws NotFoundError, ConflictError */

@@ -31,6 +31,8 @@ export interface RegistryOptions {
   readonly itemNamespace?: string
   /** The registry keeps this object in step with the renames in the store. */
   readonly names?: RenamedIds
+  /** @throws NotLoadedError if this server has never loaded its mesh, so that its copy of the store says nothing */
+  readonly requireLoaded?: () => void
   /** Called when the set of renames has changed. */
   readonly onRenamed?: () => void
   /** The ids of the servers that this server considers alive, among which transfers are distributed. */
@@ -88,7 +90,8 @@ export function createRegistry(options: RegistryOptions): Registry {
   const feed = new RegistryFeed({ store, logger })
   const containerFeed = new RegistryFeed({ store, logger }, CONTAINERS)
   const tombstones = new Tombstones({ store, environment, logger })
-  const parts = { store, environment, serverId, itemNamespace, feed, places, tombstones }
+  const { requireLoaded } = options
+  const parts = { store, environment, serverId, itemNamespace, feed, places, tombstones, requireLoaded }
   const hosts = new TransferHosts(store, feed, options.hostsOf)
   const ownership = new TransferOwnership({
     store,

@@ -27,7 +27,7 @@ const stateKey = described(v.string(), `1 to ${MAX_KEY_LENGTH} characters.`)
 const draft = v.strictObject({
   type: described(
     v.string(),
-    `A type that the node emits, such as ANCHOR_CREATED, or one that begins with custom: and has at most ${MAX_EVENT_TYPE_LENGTH} characters.`,
+    `A type that begins with custom: and has at most ${MAX_EVENT_TYPE_LENGTH} characters. A type that the node emits is accepted only with the payload that the node gives it.`,
   ),
   entityType: v.string(),
   entityId: v.string(),

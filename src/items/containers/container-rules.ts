@@ -26,7 +26,7 @@ export function* outputCandidates(
     }
     if (areAll) return
   }
-  for (const { item } of storage.items()) yield item
+  for (const { item } of storage.visibleItems()) yield item
 }
 
 /** How many of a kind the storage holds beyond what an output is to leave there. It may be negative. */
@@ -35,7 +35,7 @@ export function surplusInStorage(
   storage: Storage,
   key: string,
 ): number {
-  return Number(storage.quantity(key) - BigInt(leaveInStorage))
+  return Number(storage.visible(key) - BigInt(leaveInStorage))
 }
 
 /** Counts a container's items by kind, under whichever name it holds them, and applies `keepInContainer` to them. */

@@ -100,7 +100,7 @@ export class NamedSubscribers {
   }
 
   /**
-   * Returns the subscriber with this name. A new one starts at the current position, and `outdated` lists the
+   * Returns the subscriber with this name. A new one starts at the oldest retained event, and `outdated` lists the
    * subscribers that the caller must forget to make room for it.
    * @throws InvalidArgumentError; ConflictError if the name already has a listener; OverloadedError if all names are
    * in use
@@ -116,7 +116,8 @@ export class NamedSubscribers {
     const outdated = known ? [] : this.outdated()
     const { partitions, runningTime } = this.options.durableState
     const subscriber =
-      known ?? this.create(name, filter, HandledUpTo.now(partitions.byName), runningTime.nowMs())
+      known ?? this.create(name, filter, new HandledUpTo(partitions.byName, []), runningTime.nowMs())
+    if (!known) subscriber.delivery.catchUp()
     if (JSON.stringify(subscriber.filter) !== JSON.stringify(filter)) {
       // Events that match only the new filter were never queued.
       subscriber.delivery.push(this.options.missed())

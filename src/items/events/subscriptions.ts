@@ -1,12 +1,13 @@
+import { ConflictError } from '../../base/model/errors.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import {
   asksForStorageEvents,
   checkEventFilter,
+  checkSubscriber,
   type EventFilter,
   type EventStreamOptions,
   passesFilter,
   type SyncSubscriber,
-  subscribedTwice,
 } from '../../base/model/subscriber.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
 import { Delivery, type DeliveryOptions } from './delivery.js'
@@ -20,6 +21,7 @@ export interface SubscriptionsOptions extends DeliveryOptions {
 
 interface Reader {
   readonly filter: EventFilter
+  readonly isNamed?: true
   readonly push: (event: SyncEvent) => void
   end(): void
 }
@@ -46,6 +48,12 @@ export class Subscriptions {
     for (const reader of this.readers.values()) if (passesFilter(reader.filter, event)) reader.push(event)
   }
 
+  /** An event from before this node's start has arrived, which is news only to the named subscribers. */
+  pushEarlier(event: SyncEvent): void {
+    for (const { filter, isNamed, push } of this.readers.values())
+      if (isNamed && passesFilter(filter, event)) push(event)
+  }
+
   /** Signals a gap to the readers whose filter satisfies `isConcerned`. */
   missed(isConcerned: (filter: EventFilter) => boolean): void {
     const event = this.options.missed()
@@ -63,8 +71,9 @@ export class Subscriptions {
 
   /** @throws InvalidArgumentError; ConflictError when it listens already */
   add(subscriber: SyncSubscriber): void {
-    const filter = checkEventFilter('events.listen', subscriber)
-    if (this.readers.has(subscriber) || this.listening.has(subscriber)) throw subscribedTwice()
+    const filter = checkSubscriber('events.listen', subscriber)
+    if (this.readers.has(subscriber) || this.listening.has(subscriber))
+      throw new ConflictError('this subscriber is subscribed already')
     if (this.hasEnded) return
     if (subscriber.name !== undefined) {
       this.addNamed(subscriber, subscriber.name, filter)
@@ -88,7 +97,12 @@ export class Subscriptions {
 
   private setNamed(named: NamedSubscriber): void {
     const { delivery, filter } = named
-    this.set(named, { filter, push: (event) => delivery.push(event), end: () => delivery.end() })
+    this.set(named, {
+      filter,
+      isNamed: true,
+      push: (event) => delivery.push(event),
+      end: () => delivery.end(),
+    })
   }
 
   remove(subscriber: SyncSubscriber): void {

@@ -4,6 +4,7 @@ import { FrameError } from '../../base/model/errors.js'
 import { isEventType, MAX_EVENT_TYPE_LENGTH, type SyncEvent } from '../../base/model/event.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { ObjectValue } from '../../state/model/cell.js'
+import { fitsType } from '../events/built-in-payloads.js'
 
 /** Longest entity type or id of an event. */
 export const MAX_ENTITY_LENGTH = 256
@@ -36,6 +37,9 @@ export function eventFromValue(
 ): SyncEvent {
   const type = expectString(value[1], MAX_EVENT_TYPE_LENGTH, 'event.type')
   if (!isEventType(type)) throw new FrameError(`event.type: ${type} is not known to this version`)
+  const payload = expectBytes(value[6], MAX_EVENT_PAYLOAD_BYTES, 'event.payload')
+  // Version 0.10.0 publishes a built-in type with any payload.
+  if (!fitsType(type, payload)) throw new FrameError(`event.payload: not that of ${type}`)
   const vectorClock: Record<string, number> = Object.create(null) as Record<string, number>
   for (const entry of expectArray(value[7], MAX_CLOCK_ENTRIES, 'event.clock')) {
     const [replica, number] = expectTuple(entry, 2, 'event.clock')
@@ -53,7 +57,7 @@ export function eventFromValue(
     entityId: expectString(value[3], MAX_ENTITY_LENGTH, 'event.entity_id'),
     origin: expectString(value[4], MAX_ENTITY_LENGTH, 'event.origin'),
     timestampMs: expectUint(value[5], 'event.timestamp_ms'),
-    payload: expectBytes(value[6], MAX_EVENT_PAYLOAD_BYTES, 'event.payload'),
+    payload,
     vectorClock,
     world,
   }

@@ -12,6 +12,7 @@ import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../dura
 import { CellKind } from '../../state/model/cell.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
+import { fitsType } from '../events/built-in-payloads.js'
 import { Receipt } from '../storage/receipt.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import { cellsOfEvent, eventInCell } from './event-cells.js'
@@ -38,7 +39,10 @@ export interface PublicationsOptions {
   readonly durableState: Pick<DurableState, 'partitions' | 'runningTime'>
   readonly retentionMs: number
   readonly host: StorageHost
+  /** The time on which the servers agree, by which another one tells whether an event is older than its start. */
+  readonly meshTimeMs: () => number
   readonly deliver: (event: SyncEvent) => void
+  readonly deliverArrived: (event: SyncEvent) => void
 }
 
 /**
@@ -73,7 +77,7 @@ export class Publications {
 
   private write(given: EventDraft, partition: Partition): Publication {
     const { durableState, environment, host, serverId, retentionMs } = this.options
-    const timestampMs = Math.floor(environment.clock.wallMs())
+    const timestampMs = Math.max(0, this.options.meshTimeMs())
     const event: SyncEvent = {
       eventId: uuidV7(environment),
       type: given.type,
@@ -105,7 +109,7 @@ export class Publications {
     // The original may have been delivered here, and have expired just before its copy came.
     if (table.namespaceOf(entry).kind === CellKind.foldedEvent && partition.known(writer) >= number) return
     try {
-      this.options.deliver(
+      this.options.deliverArrived(
         eventFromValue(eventId, value, { number, world: worldOfPartition(partition.name), writer }),
       )
     } catch (error) {
@@ -114,7 +118,7 @@ export class Publications {
     }
   }
 
-  /** Warns only once per run, because servers of a later version may publish many unreadable events. */
+  /** Warns only once per run, because servers of another version may publish many unreadable events. */
   private unreadable(eventId: string, error: FrameError): void {
     if (this.isToldOfUnreadable) return
     this.isToldOfUnreadable = true
@@ -166,7 +170,7 @@ function clockBytes({ replica }: ReplicaState): number {
   return replica.length + 13
 }
 
-function checkPublication({ type, entityType, entityId, payload }: EventDraft): void {
+function checkPublication({ type, entityType, entityId, payload = new Uint8Array() }: EventDraft): void {
   if (!isEventType(type)) throw new InvalidArgumentError(`no event type ${String(type)}`)
   for (const [name, text] of Object.entries({ entityType, entityId })) {
     if (
@@ -178,8 +182,11 @@ function checkPublication({ type, entityType, entityId, payload }: EventDraft): 
       throw new InvalidArgumentError(`${name}: 1 to ${MAX_ENTITY_LENGTH} characters of well-formed text`)
     }
   }
-  if (payload === undefined) return
   if (!(payload instanceof Uint8Array) || payload.length > MAX_EVENT_PAYLOAD_BYTES) {
     throw new InvalidArgumentError(`payload: a Uint8Array of at most ${MAX_EVENT_PAYLOAD_BYTES} bytes`)
   }
+  if (!fitsType(type, payload))
+    throw new InvalidArgumentError(
+      `payload: the subscribers of ${type} could not read it. The mesh raises that event by itself, so give yours a type that begins with custom:`,
+    )
 }

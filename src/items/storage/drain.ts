@@ -72,6 +72,7 @@ export async function drain(
       () => true,
       () => Promise.resolve(),
     )
+  parts.requireLoaded()
   const keys = [...view.items({})].map(({ item }) => item)
   const removed: DrainedItem[] = []
   let receipt = Receipt.ofNothing(host)

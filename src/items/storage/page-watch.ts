@@ -19,6 +19,7 @@ interface PageWatchParts {
   readonly intervalMs: number | undefined
   readonly signal: AbortSignal | undefined
   /** Is called once the options have been accepted. */
+  readonly hasLoaded: () => boolean
   readonly listing: () => SharedListing
 }
 
@@ -66,6 +67,7 @@ export class PageWatch implements AsyncIterableIterator<ItemPage>, Viewer {
   private async *changedPages(): AsyncGenerator<ItemPage> {
     const { clock, scheduler } = this.parts.environment
     const { signal } = this.ended
+    while (!signal.aborted && !this.parts.hasLoaded()) await pause(scheduler, DEFAULT_INTERVAL_MS, signal)
     let shown: ItemPage | undefined
     let seen: Listing | undefined
     while (!signal.aborted) {

@@ -47,6 +47,9 @@ export interface PartitionParts {
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined
+  /** @throws NotLoadedError if this server has never loaded its mesh, so that a read would take missing items for absent ones */
+  readonly requireLoaded: () => void
+  readonly hasLoaded: () => boolean
   /** Whether the node is stopping or has dropped the partition, so that no change stream may open any more. */
   readonly hasEnded: () => boolean
   /**

@@ -20,6 +20,8 @@ export interface AdminAccess
   readonly storages: ScannedNode
   readonly ledger: Pick<Ledger, 'counts' | 'reach'> | undefined
   isWritable(): boolean
+  /** @throws NotLoadedError */
+  requireLoaded(): void
   /** The rest of a stop that a hung disk has cut short. */
   delayedStop(): Promise<unknown> | undefined
   /** The former replicas whose rights are locked because this server's first load was interrupted. */
@@ -65,6 +67,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     storages: core,
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
+    requireLoaded: () => core.requireLoaded(),
     delayedStop: () => core.delayedStop,
     strandedReplicas: () =>
       core.view.formerWrites.refreshStranded()

@@ -1,5 +1,6 @@
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import { coreOf } from '../internals.js'
+import { isStarting } from '../lifecycle/first-load.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -24,10 +25,15 @@ export interface GameApiAccess
       >
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'ledger' | 'partitions' | 'requests'>
-  readonly events: Pick<NodeCore['events'], 'absences' | 'server'>
+  readonly events: Pick<NodeCore['events'], 'absences' | 'server' | 'startLine'>
   readonly readiness: Pick<NodeCore['readiness'], 'standing'>
   readonly registry: Pick<NodeCore['registry'], 'containerFeed' | 'names'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>
 }
 
 export const gameApiAccess: (node: MeshNode) => GameApiAccess = coreOf
+
+/** Whether a game should still wait before it uses the node, as `startServer` does. */
+export function isNodeStarting(node: MeshNode): boolean {
+  return isStarting(coreOf(node))
+}

@@ -5,6 +5,7 @@ import type { ProbedStore, SaveKind } from '../../saves/core/store-uses.js'
 import type { OpenOffline } from '../../saves/offline/offline-reconciler.js'
 import { alertOf } from '../alert.js'
 import { coreOf } from '../internals.js'
+import { awaitFirstLoad } from '../lifecycle/first-load.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -17,6 +18,8 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   readonly alert: ReturnType<typeof alertOf>
   /** Fires when the server learns that it was retired, or that its own departure is recorded. */
   readonly retired: AbortSignal
+  /** Waits for a bounded time until the server is ready. @throws NotRunningError, BackendUnreachableError */
+  awaitFirstLoad(): Promise<void>
   isStopping(): boolean
   isVoter(): boolean
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
@@ -35,6 +38,7 @@ export function serverAccess(node: MeshNode): ServerAccess {
     environment,
     alert: alertOf(config.logger, environment),
     retired: core.returned.signal,
+    awaitFirstLoad: () => awaitFirstLoad(core),
     isStopping: () => core.stopping !== undefined,
     isVoter: () =>
       core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),

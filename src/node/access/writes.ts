@@ -16,6 +16,7 @@ export interface WriteAccess
       | 'partition'
       | 'readiness'
       | 'recorder'
+      | 'requireLoaded'
     > {
   readonly durableState: Pick<NodeCore['durableState'], 'partitions' | 'runningTime'>
   readonly settlements: Pick<NodeCore['settlements'], 'of'>

@@ -1,6 +1,12 @@
+import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { SyncEvent } from '../../base/model/event.js'
 import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
-import type { EventStreamOptions, SyncSubscriber } from '../../base/model/subscriber.js'
+import {
+  type EventStreamOptions,
+  type SyncListener,
+  type SyncSubscriber,
+  subscriberOf,
+} from '../../base/model/subscriber.js'
 import type { EventDraft } from '../../base/model/sync-provider.js'
 import type { Publication } from '../../items/shared/publications.js'
 import type { NodeCore } from '../node-core.js'
@@ -45,6 +51,10 @@ export class Events {
    * @throws InvalidArgumentError
    */
   subscribe(options: EventStreamOptions = {}): AsyncIterableIterator<SyncEvent> {
+    if (typeof options === 'function')
+      throw new InvalidArgumentError(
+        'events.subscribe is for a `for await` loop; give a function to events.listen',
+      )
     requireKnownOptions('events.subscribe', options, {
       types: true,
       entityType: true,
@@ -60,12 +70,12 @@ export class Events {
    * subscriber that is slow, throws or rejects affects neither the node nor other subscribers.
    * @throws InvalidArgumentError; ConflictError if the subscriber is already listening
    */
-  listen(subscriber: SyncSubscriber): void {
-    this.#core.events.subscriptions.add(subscriber)
+  listen(subscriber: SyncSubscriber | SyncListener): void {
+    this.#core.events.subscriptions.add(subscriberOf(subscriber))
   }
 
   /** Stops delivering events to the subscriber. It does nothing if the subscriber is not listening. */
-  unlisten(subscriber: SyncSubscriber): void {
-    this.#core.events.subscriptions.remove(subscriber)
+  unlisten(subscriber: SyncSubscriber | SyncListener): void {
+    this.#core.events.subscriptions.remove(subscriberOf(subscriber))
   }
 }

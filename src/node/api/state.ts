@@ -27,8 +27,9 @@ export class StateGroup {
     return this.#core.state.set(key, value, options.timeToLiveMs)
   }
 
-  /** The value as this server sees it; undefined when it is absent, removed or expired. */
+  /** The value as this server sees it; undefined when it is absent, removed or expired. @throws NotLoadedError */
   get(key: string): Uint8Array | undefined {
+    this.#core.requireLoaded()
     return this.#core.state.get(key)
   }
 }

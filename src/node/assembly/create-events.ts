@@ -1,11 +1,12 @@
 import { asksForStorageEvents } from '../../base/model/subscriber.js'
 import { Absences } from '../../items/events/absences.js'
 import { NamedSubscribers } from '../../items/events/named-subscribers.js'
+import { StartLine } from '../../items/events/start-line.js'
 import { StorageEvents } from '../../items/events/storage-events.js'
 import { Subscriptions } from '../../items/events/subscriptions.js'
 import { Publications } from '../../items/shared/publications.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
-import type { Membership } from '../../mesh/gossip/core/membership.js'
+import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { ServerEvents } from '../server-events.js'
 import type { NodeParts } from './node-parts.js'
@@ -15,6 +16,7 @@ export interface EventParts {
   readonly absences: Absences
   readonly publications: Publications
   readonly server: ServerEvents
+  readonly startLine: StartLine
   readonly storage: StorageEvents
   readonly subscriptions: Subscriptions
   membersChanged(): void
@@ -26,10 +28,11 @@ export function createEvents(
   parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'> & {
     readonly directory: MemberDirectory
     readonly hasDeparted: (server: string) => boolean
+    readonly isReady: () => boolean
   },
   host: StorageHost,
   mayHaveMissedFolds: boolean,
-  membership: () => Membership,
+  gossip: () => Pick<GossipDriver, 'membership' | 'time'>,
 ): EventParts {
   const { config, directory, durableState, emitter, environment, names } = parts
   const { logger, serverId } = config
@@ -43,9 +46,9 @@ export function createEvents(
     members: [...directory.all()].map(([other]) => other).filter(isMember),
     isMember,
     runOf: (other) => ({
-      starts: membership().startsOf(other) ?? 0,
+      starts: gossip().membership.startsOf(other) ?? 0,
       // This is an estimate, which assumes the same interval there. An edge sees the heartbeats of only a few servers.
-      uptimeMs: (membership().signOf(other)?.beat ?? 0) * config.heartbeatIntervalMs,
+      uptimeMs: (gossip().membership.signOf(other)?.beat ?? 0) * config.heartbeatIntervalMs,
     }),
   })
   const membersChanged = () => {
@@ -81,18 +84,24 @@ export function createEvents(
     onStorageReaders: (isWanted) => storage.follow(isWanted),
   })
   emitter.on('event', (event) => subscriptions.push(event))
+  emitter.on('earlierEvent', (event) => subscriptions.pushEarlier(event))
   emitter.on('stopped', () => subscriptions.end())
   subscriptions.start()
+  const meshTimeMs = () => gossip().time.nowMs()
+  const { shared } = durableState.partitions
+  const startLine = new StartLine({ clock: environment.clock, shared, meshTimeMs, isReady: parts.isReady })
   const publications = new Publications({
     ...config,
     environment,
     durableState,
     host,
+    meshTimeMs,
     deliver: (event) => emitter.emit('event', event),
+    deliverArrived: (event) => emitter.emit(startLine.isEarlier(event) ? 'earlierEvent' : 'event', event),
   })
   const stop = () => {
     storage.flush()
     return named.close()
   }
-  return { absences, membersChanged, publications, server, stop, storage, subscriptions }
+  return { absences, membersChanged, publications, server, startLine, stop, storage, subscriptions }
 }

@@ -47,6 +47,8 @@ export interface StructureOptions extends NodeParts {
   readonly isHeld: () => boolean
   /** Whether this server has yet to load the mesh for the first time. */
   readonly isOnFirstLoad: () => boolean
+  /** @throws NotLoadedError */
+  readonly requireLoaded: () => void
   /** The strong group has written to the journal. */
   readonly onWritten: () => void
   readonly links: LinkManager
@@ -130,6 +132,7 @@ export function createStructure(options: StructureOptions): Structure {
     serverId,
     itemNamespace: config.itemNamespace,
     names: options.names,
+    requireLoaded: options.requireLoaded,
     // Advertise the rename before any items move to the new name, so that servers that lack it know to wait.
     onRenamed: () => {
       options.advertisementChanged()

@@ -38,7 +38,7 @@ export function buildLinks(core: NodeCore, opened: OpenParts): LinkManager {
     refusedBy: () => core.readiness.refusedBy,
     holdsName: () => core.readiness.standing === 'ready',
     isGuest: () => core.backends.some(({ isGuest }) => isGuest),
-    isInFirstLoad: () => core.start.hasNeverLoaded && core.startupCheck.stage !== 'loaded',
+    isInFirstLoad: () => !core.hasLoaded,
     hasReplacedStores: () => core.saves.stores.restored.length > 0,
     knowsOfGroup: () => core.groups.hasHeardOfGroup,
     isReady: () => core.readiness.reached,

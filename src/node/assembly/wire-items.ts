@@ -20,9 +20,7 @@ export function nodeParts(core: NodeCore, names: RenamedIds): NodeParts {
     disk: core.disk,
     canWrite: () => core.isWritable,
     isLoading: () => core.readiness.standing === 'loading' || (names.areInDoubt && core.freshness.isAwaited),
-    // A founder's empty storages are the mesh's.
-    hasNotLoaded: () =>
-      core.start.hasNeverLoaded && !core.config.found && core.readiness.standing === 'alone',
+    hasNotLoaded: () => !core.hasLoaded,
     succession: {
       restores: () => core.retirements.restores(),
       due: (partition: Partition) => core.retirements.due(partition),
@@ -42,6 +40,7 @@ export function buildStructure(core: NodeCore, parts: NodeParts): Structure {
     isFirstRun: core.start.isFirstRun,
     isHeld: () => core.moveGate.isClosed,
     isOnFirstLoad: () => core.start.hasNeverLoaded && !core.readiness.reached,
+    requireLoaded: () => core.requireLoaded(),
     onWritten: () => core.presence.strongWritten(),
     links: core.links,
     overlay: core.overlay,

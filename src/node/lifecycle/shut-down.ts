@@ -1,4 +1,5 @@
 import type { MeshAuditor } from '../../audit/mesh-auditor.js'
+import type { BackendDriver } from '../../backends/driver/backend-driver.js'
 import { NotRunningError } from '../../base/model/errors.js'
 import { NUMBERING_MS } from '../../base/model/timings.js'
 import type { Coalesced } from '../../base/util/coalesced.js'
@@ -34,6 +35,7 @@ const LOOK_EVERY_MS = 10
 /** The parts of a node that `shutDown` stops, in addition to those needed for leaving. */
 export interface ShutDownParts extends LeavingParts {
   readonly auditor: MeshAuditor
+  readonly backends: readonly BackendDriver[]
   readonly consistency: Consistency
   readonly departedNames: DepartedNames
   readonly disposableServers: DisposableServers
@@ -59,6 +61,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly transfers: TransferRunner
   readonly trust: NodeTrust
   readonly writerIdentity: WriterIdentity
+  droppedWrites: number
   announceStopped(): void
 }
 
@@ -156,9 +159,9 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   if (isLeaving || (staysBecause === undefined && !options.hasLostSaves)) gossip.announceLeave()
   // Let writes become durable and replicate before the links close. `close` reports a disk that refuses them.
   await durableState.committer.whenIdle()
-  if (core.config.dataDir === undefined) reportUnnumbered(core)
   for (const part of [core.auditor, gossip]) part.stop()
   await links.stop()
+  if (core.config.dataDir === undefined) reportDropped(core)
   await core.trust.parts.ring.saved
   await core.returned.recorded
   await core.events.stop()
@@ -185,10 +188,30 @@ async function untilNumbering(core: ShutDownParts): Promise<void> {
   while (awaitsNumbering(core) && clock.monotonicMs() < endMs) await pause(scheduler, LOOK_EVERY_MS)
 }
 
-function reportUnnumbered(core: ShutDownParts): void {
-  const entries = unnumberedWrites(core)
+function reportDropped(core: ShutDownParts): void {
+  const entries = unnumberedWrites(core) + (core.backends.length > 0 ? unheldWrites(core) : 0)
+  core.droppedWrites = entries
   if (entries > 0)
     core.config.logger.warn({ entries }, 'this memory-only server stops with writes that it could not send')
+}
+
+/** Counts the numbered writes that neither a backend nor another server is known to hold, except for the member cell. */
+function unheldWrites({ backends, config, durableState, gossip }: ShutDownParts): number {
+  const { acknowledgements } = gossip.replicator
+  const others = [...acknowledgements.servers()].filter((server) => server !== config.serverId)
+  let count = 0
+  for (const partition of durableState.partitions.byName.values()) {
+    const { name, ownReplica, table } = partition
+    const heldUpTo = Math.max(
+      ...backends.map((backend) => backend.holdsOwnUpTo(partition)),
+      ...others.map((server) => acknowledgements.get(server, name, ownReplica.replica)),
+    )
+    ownReplica.log.forEachAfter(heldUpTo, (_, cell) => {
+      if (table.namespaceOf(table.entryOf(cell)).kind !== CellKind.member) count += 1
+      return true
+    })
+  }
+  return count
 }
 
 /** Counts the unnumbered writes, except for the member cell that every server writes at start-up. */

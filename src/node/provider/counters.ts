@@ -32,9 +32,10 @@ export class Counters {
     return this.#strong.add(name, delta, rest)
   }
 
-  /** Adds to the gossiped part, and returns the sum that this server sees. @throws as `SharedCounters.add`, InvalidArgumentError */
+  /** Adds to the gossiped part, and returns the sum that this server sees. @throws as `SharedCounters.add`, InvalidArgumentError, NotLoadedError */
   addWeakly(key: string, delta: bigint): { readonly value: bigint; readonly receipt: Receipt } {
     const name = nameOf(key)
+    this.#core.requireLoaded()
     const value = this.#strong.peek(name) + this.#shared.value(name) + delta
     if (value > COUNTER_LIMIT || value < -COUNTER_LIMIT)
       throw new InvalidArgumentError(`counter ${JSON.stringify(name)}: the value would be beyond 2^511`)

@@ -1,7 +1,9 @@
 import { MemoryBackend } from '../../backends/memory/memory-backend.js'
-import { ConfigError } from '../../base/model/errors.js'
+import { BackendUnreachableError, ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import { checkOptions, type MeshNodeOptions } from '../config/config.js'
+import { coreOf } from '../internals.js'
+import { awaitFirstLoad } from '../lifecycle/first-load.js'
 import { MeshNode } from '../mesh-node.js'
 import { MeshSyncProvider, type NodeSource, type ProviderDefaults } from './mesh-sync-provider.js'
 import {
@@ -45,8 +47,30 @@ export function partsOfProvider(given: SyncConfig): [NodeSource, ProviderDefault
   }
   // Validate now, so that a bad option fails here rather than at the first `connect`.
   checkOptions(options)
-  const source = { identity, open: () => MeshNode.start(options), close: (node: MeshNode) => node.stop() }
+  const mayForget = config.backendType === 'MEMORY' || options.durability === 'memory' || !options.backend
+  const source = { identity, open: () => open(options), close: (node: MeshNode) => close(node, mayForget) }
   return [source, { level, maxBatchSize }]
+}
+
+async function open(options: MeshNodeOptions): Promise<MeshNode> {
+  const node = await MeshNode.start(options)
+  try {
+    await awaitFirstLoad(coreOf(node))
+    return node
+  } catch (error) {
+    await node.stop()
+    throw error
+  }
+}
+
+/** `mayForget` says that the program has asked for memory alone, or has no backend to rely on. */
+async function close(node: MeshNode, mayForget: boolean): Promise<void> {
+  await node.stop()
+  const { droppedWrites } = coreOf(node)
+  if (droppedWrites > 0 && !mayForget)
+    throw new BackendUnreachableError(
+      `disconnect: the node has stopped, and its backend has not confirmed ${droppedWrites} of its writes, which may be lost. Give the node a dataDir, which keeps them until the backend is back`,
+    )
 }
 
 /**

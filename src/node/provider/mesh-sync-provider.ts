@@ -1,6 +1,7 @@
 import type { ConsistencyLevel } from '../../base/model/consistency.js'
 import {
   ConfigError,
+  ConflictError,
   InvalidArgumentError,
   NotConnectedError,
   NotRunningError,
@@ -8,7 +9,13 @@ import {
 import type { SyncEvent } from '../../base/model/event.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
 import type { Lock, LockOptions } from '../../base/model/lock.js'
-import type { EventStreamOptions, SyncSubscriber } from '../../base/model/subscriber.js'
+import {
+  checkSubscriber,
+  type EventStreamOptions,
+  type SyncListener,
+  type SyncSubscriber,
+  subscriberOf,
+} from '../../base/model/subscriber.js'
 import type {
   EventDraft,
   LevelOptions,
@@ -42,7 +49,7 @@ export const DEFAULT_LEVEL: ConsistencyLevel = 'EVENTUAL'
 
 /**
  * The `SyncProvider` implementation on top of a node. `MeshNode.provider` is connected as long as its node runs; its
- * `disconnect` ends the provider's subscriptions and leaves the node running. A provider from `createSyncProvider`
+ * `disconnect` suspends the provider's subscriptions and leaves the node running. A provider from `createSyncProvider`
  * starts and stops a node of its own.
  */
 export class MeshSyncProvider implements SyncProvider {
@@ -51,6 +58,8 @@ export class MeshSyncProvider implements SyncProvider {
   #connection: Connection | undefined
   /** One for each registry on this provider, removed when that is closed. */
   readonly #onConnected = new Set<(node: MeshNode) => void>()
+  /** They listen whenever the provider is connected. Each is removed by `unsubscribe`. */
+  readonly #subscribers = new Set<SyncSubscriber>()
   /** Serialises `connect` and `disconnect`. */
   #last: Promise<unknown> = Promise.resolve()
 
@@ -97,9 +106,22 @@ export class MeshSyncProvider implements SyncProvider {
       requireSame(identity, this.#source.identity)
       if (this.connected) return
       const node = await this.#source.open()
-      this.#connection = new Connection(node)
+      await this.#attach(node)
       for (const listener of [...this.#onConnected]) listener(node)
     })
+  }
+
+  /** The node may refuse a subscriber's name. `connect` then fails as a whole, rather than leave that one deaf. */
+  async #attach(node: MeshNode): Promise<void> {
+    const connection = new Connection(node)
+    try {
+      for (const subscriber of this.#subscribers) connection.subscribe(subscriber)
+      this.#connection = connection
+    } catch (error) {
+      connection.end()
+      await this.#source.close(node)
+      throw error
+    }
   }
 
   /** @internal Calls the listener at each later `connect`, until the returned function is called. */
@@ -139,12 +161,21 @@ export class MeshSyncProvider implements SyncProvider {
     return publications.map(({ event }) => event)
   }
 
-  subscribe(subscriber: SyncSubscriber): void {
-    this.#connected().subscribe(subscriber)
+  subscribe(given: SyncSubscriber | SyncListener): void {
+    const subscriber = subscriberOf(given)
+    if (this.#subscribers.has(subscriber)) return
+    checkSubscriber('subscribe', subscriber)
+    const { name } = subscriber
+    if (name !== undefined && [...this.#subscribers].some((other) => other.name === name))
+      throw new ConflictError(`somebody listens as ${JSON.stringify(name)} already`)
+    if (this.connected) this.#connected().subscribe(subscriber)
+    this.#subscribers.add(subscriber)
   }
 
-  unsubscribe(subscriber: SyncSubscriber): void {
-    this.#connected().unsubscribe(subscriber)
+  unsubscribe(given: SyncSubscriber | SyncListener): void {
+    const subscriber = subscriberOf(given)
+    this.#subscribers.delete(subscriber)
+    this.#connection?.unsubscribe(subscriber)
   }
 
   events(options: EventStreamOptions = {}): AsyncIterableIterator<SyncEvent> {

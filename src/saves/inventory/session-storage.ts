@@ -253,7 +253,7 @@ export class SessionStorage {
     if (receipt.amount >= limit) return receipt
     // A container that cannot predict its space shows that it is full by taking fewer than it was offered.
     const isFull = receipt.amount >= space || receipt.amount < backed
-    const isEmpty = storage.quantity(item) <= 0n
+    const isEmpty = storage.visible(item) <= 0n
     if (!isFull && !isEmpty && rationer?.isDealt(item)) return receipt.withShortfall(RATIONED)
     if (!isFull || isEmpty) return receipt.withShortfall(storage.shortfall(item, operation))
     return receipt.withShortfall(space === 0 && container.refuses(item) ? NOT_ACCEPTED : INVENTORY_FULL)

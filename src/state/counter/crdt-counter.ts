@@ -14,20 +14,18 @@ const NOTHING: CounterCell = { number: 0, deposits: 0n, withdrawals: 0n, passed:
  * its writes survives a merge. `Storage.counter` returns the counter of an item.
  */
 export class CrdtCounter {
-  readonly #copy: CounterCopy
+  #copy: CounterCopy = EMPTY_COPY
 
-  private constructor(copy: CounterCopy) {
-    this.#copy = copy
-  }
-
-  /** A counter to which nobody has added anything. */
+  /** A counter to which nobody has added anything, as `new CrdtCounter()` makes it. */
   static zero(): CrdtCounter {
-    return new CrdtCounter(EMPTY_COPY)
+    return new CrdtCounter()
   }
 
   /** @internal */
   static of(copy: CounterCopy): CrdtCounter {
-    return new CrdtCounter(copy)
+    const counter = new CrdtCounter()
+    counter.#copy = copy
+    return counter
   }
 
   /** All deposits less all withdrawals. It may be negative. */
@@ -59,7 +57,7 @@ export class CrdtCounter {
       deposits: cell.deposits + deposited,
       withdrawals: cell.withdrawals + withdrawn,
     }
-    return new CrdtCounter({
+    return CrdtCounter.of({
       cells: new Map(cells).set(writer, changed),
       seen: new Map(seen).set(writer, number),
       ended,
@@ -68,7 +66,7 @@ export class CrdtCounter {
 
   /** Returns the join of both counters. The operation is commutative, associative and idempotent. */
   merge(other: CrdtCounter): CrdtCounter {
-    return new CrdtCounter(mergeCopies(this.#copy, other.#copy))
+    return CrdtCounter.of(mergeCopies(this.#copy, other.#copy))
   }
 
   /** Whether both counters have the same state, which is stricter than having the same value. */
@@ -83,7 +81,7 @@ export class CrdtCounter {
 
   /** Reads what `toJSON` has given. @throws InvalidArgumentError */
   static fromJSON(json: unknown): CrdtCounter {
-    return new CrdtCounter(copyFromJson(json))
+    return CrdtCounter.of(copyFromJson(json))
   }
 
   /** The JSON as UTF-8, for `setState` and files. Equal counters have equal bytes. */
@@ -93,7 +91,7 @@ export class CrdtCounter {
 
   /** Reads what `toBytes` has given. @throws InvalidArgumentError */
   static fromBytes(bytes: Uint8Array): CrdtCounter {
-    return new CrdtCounter(copyFromBytes(bytes))
+    return CrdtCounter.of(copyFromBytes(bytes))
   }
 
   /** @internal */

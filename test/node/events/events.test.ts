@@ -136,7 +136,7 @@ t.test('a subscriber with a name gets what it missed while its server was down, 
   sell('1')
   two.events.publish({ type: 'custom:sale', entityType: 'item', entityId: '2' })
   await mesh.pass(2_000)
-  t.same(heard.sort(), ['1', '2'])
+  t.same(heard.sort(), ['1', '2', 'before it was there'])
   await mesh.passUntil(two.stop())
   sell('3')
   sell('4')

@@ -91,10 +91,10 @@ t.test('a name under which nobody has listened for a week is forgotten', async (
   const { heard, mesh, nodes, passDays, restart, subscriber } = await twoServers(t)
   nodes.mine.events.unlisten(subscriber)
   await passDays(8)
-  nodes.mine.events.publish(sale('unwanted'))
+  nodes.mine.events.publish(sale('retained'))
   await mesh.pass(30_000)
   await restart('stop')
-  t.same(heard, [])
+  t.same(heard, ['retained'], 'it begins as a new name, without a gap')
 })
 
 t.test('a split of days is a gap, although the other server has been forgotten', async (t) => {

@@ -62,7 +62,7 @@ t.test('whatever the wall clocks say, an operation id takes effect once and even
     const deposit = (node: MeshNode) => node.storage('vault').deposit(DIAMOND, 5, { operationId: name })
     cluster.within(server, (node) => {
       deposit(node)
-      node.events.publish({ type: 'ANCHOR_CREATED', entityType: 'test', entityId: name })
+      node.events.publish({ type: 'custom:test', entityType: 'test', entityId: name })
     })
     await cluster.pass(500)
     for (const other of cluster.servers) cluster.within(other, deposit)
@@ -114,7 +114,7 @@ t.test('what a server leaves behind is forgotten when its time has passed for ot
     await cluster.pass(3_000)
     cluster.within(cluster.servers[1]!, (node) => {
       node.storage('vault').deposit(DIAMOND, 5, { operationId: 'op-1' })
-      node.events.publish({ type: 'ANCHOR_CREATED', entityType: 'test', entityId: 'e' })
+      node.events.publish({ type: 'custom:test', entityType: 'test', entityId: 'e' })
     })
     await cluster.pass(1_000)
     if (how === 'departs') cluster.within(cluster.servers[1]!, (node) => void node.stop({ depart: true }))

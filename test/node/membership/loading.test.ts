@@ -8,10 +8,15 @@ import { until } from '../../until.js'
 const LAST = 'item_9'
 const LOADING = /still loading/
 
-/** A lobby with so many vaults that a load takes many turns. */
-async function stocked(kinds = 10) {
+/** A lobby with so many vaults that a load takes many turns. With `hasCopy`, the server `match` has run before they were filled. */
+async function stocked(kinds = 10, { hasCopy = false } = {}) {
   const mesh = new TestMesh()
   const lobby = await mesh.start('lobby')
+  if (hasCopy) {
+    await loading(mesh)
+    await mesh.pass(5_000)
+    mesh.crash('match')
+  }
   for (let kind = 0; kind < kinds; kind++) {
     for (let player = 0; player < 300; player++) lobby.storage(`vault:${player}`).deposit(`item_${kind}`, 64)
     await mesh.passUntil(lobby.flush())
@@ -67,7 +72,7 @@ t.test('the calls of a loading server wait for what they lack', async (t) => {
 })
 
 t.test('the game API says that its node is loading', async (t) => {
-  await using world = await stocked()
+  await using world = await stocked(10, { hasCopy: true })
   const { begin } = gameOf(world.mesh, await loading(world.mesh))
   const take = move('take', 'absent', 1, { timeoutMs: 0 })
   const operations = [{ op: 'standing' }, { op: 'list', storage: 'vault' }, take]
@@ -81,7 +86,7 @@ t.test('the game API says that its node is loading', async (t) => {
 })
 
 t.test('when their time is up they say that the server is loading', async (t) => {
-  await using world = await stocked()
+  await using world = await stocked(10, { hasCopy: true })
   const { mesh } = world
   const match = await loading(mesh)
   const vault = match.storage('vault:7')
@@ -123,7 +128,7 @@ t.test('a trade on a loading server waits, or says why it is refused', async (t)
 })
 
 t.test('a window says that it is incomplete until the load is over, also if it stays empty', async (t) => {
-  await using world = await stocked()
+  await using world = await stocked(10, { hasCopy: true })
   const pages = (await loading(world.mesh)).storage('empty').watch()
   const next = async () => (await world.mesh.passUntil(pages.next())).value.incomplete
   t.strictSame([await next(), await next()], [true, undefined])

@@ -192,7 +192,7 @@ t.test('before its first link, the short take of a new server says that it has n
   const shortfallOf = async (node: MeshNode) =>
     (await mesh.passUntil(node.storage('vault').take('dirt', 1))).shortfall
   const founder = await mesh.start('founder', { peers: ['ws://absent:1'] })
-  t.match(await shortfallOf(founder), { reason: 'storage-lacks' })
+  t.match(await shortfallOf(founder), { loading: true }, 'a founder may have lost its disk')
   const match = await mesh.start('match', { role: 'member' })
   t.equal(match.status().standing, 'alone')
   t.match(await shortfallOf(match), { loading: true, message: /has not loaded the storages/ })

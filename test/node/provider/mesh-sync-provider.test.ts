@@ -1,7 +1,6 @@
 import t from 'tap'
 import {
   ConfigError,
-  ConflictError,
   InvalidArgumentError,
   type MeshNode,
   NotConnectedError,
@@ -107,11 +106,12 @@ t.test('a call with a bad argument says so and changes nothing', async (t) => {
     ['a text as delta', () => provider.incrementCounter('x', '5' as never)],
     ['a counter without a name', () => provider.incrementCounter('', 1)],
     ['a filter of no type', async () => provider.subscribe({ types: [], onEvent: () => undefined })],
+    ['a subscriber without onEvent', async () => provider.subscribe({} as never)],
     ['an unknown filter', async () => provider.events({ wrold: 'a' } as never)],
   ]
   for (const [what, call] of refused) await t.rejects(call() as Promise<unknown>, InvalidArgumentError, what)
   await t.rejects(provider.publish({ ...draft('1'), world: 'nether' }), WorldNotHostedError)
-  t.throws(() => provider.subscribe(subscriber), ConflictError, 'a subscriber registered twice')
+  provider.subscribe(subscriber)
   t.same(await stateOf(node), before)
   await provider.publish(draft('last'))
   t.same(
@@ -139,8 +139,6 @@ t.test('disconnecting ends what was begun with the provider, and the node goes o
   t.notOk(provider.connected)
   await t.rejects(provider.publish(draft('2')), NotConnectedError)
   await t.rejects(provider.getState('k'), NotConnectedError)
-  t.throws(() => provider.subscribe(subscriber), NotConnectedError)
-  t.throws(() => provider.unsubscribe(subscriber), NotConnectedError)
   t.throws(() => provider.events(), NotConnectedError)
   await node.events.publish(draft('3')).receipt.durable
 
@@ -149,7 +147,6 @@ t.test('disconnecting ends what was begun with the provider, and the node goes o
   t.notOk(provider.connected)
   await provider.connect(node.identity)
   await provider.connect(node.identity)
-  provider.subscribe(subscriber)
   await provider.publish(draft('4'))
   provider.unsubscribe(subscriber)
   provider.unsubscribe(subscriber)

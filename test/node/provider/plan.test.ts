@@ -54,18 +54,19 @@ t.test('two in-memory providers', async (t) => {
     t.equal(sync.connected, true)
     const id = randomUUID()
     const draft = {
-      type: SyncEventType.ANCHOR_CREATED,
+      type: 'custom:anchor-created' as const,
       entityId: id,
       entityType: 'anchor',
       payload: Buffer.from('anchor'),
     }
     const event = await sync.executeAtomic(`anchor:${id}`, () => sync.publish(draft), { timeoutMs: 45_000 })
-    await sync.publishBatch([{ ...draft, type: SyncEventType.ANCHOR_DELETED }])
+    await t.rejects(sync.publish({ ...draft, type: SyncEventType.ANCHOR_DELETED }), /begins with custom:/)
+    await sync.publishBatch([{ ...draft, type: 'custom:anchor-deleted' }])
     await until(() => events.length === 2)
     const { eventId, timestampMs, vectorClock } = event
     t.match(events, [
       { eventId, timestampMs, vectorClock, entityId: id, origin: 'lobby' },
-      { type: 'ANCHOR_DELETED' },
+      { type: 'custom:anchor-deleted' },
     ])
     t.equal(text(events[0]!.payload), 'anchor')
     other.unsubscribe(subscriber)

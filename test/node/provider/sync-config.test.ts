@@ -79,7 +79,12 @@ const OPTIONS: { readonly [Name in keyof typeof SYNC_OPTIONS]: (t: Test) => Prom
     await servers.time.pass(30_000)
     let entities: string[] = []
     const listen = (provider: MeshSyncProvider) => {
-      entities = heard(provider)
+      entities = []
+      provider.subscribe({
+        name: 'books',
+        types: ['custom:test'],
+        onEvent: ({ entityId }) => void entities.push(entityId),
+      })
     }
     await servers.start('b', config, listen)
     await servers.time.pass(5_000)

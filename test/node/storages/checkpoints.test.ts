@@ -385,7 +385,7 @@ t.test('a server that reaches no peer lists what it cannot undo; one that stops 
   a = await mesh.start('a', options)
   const { remaining } = await undo(mesh, a, mark)
   t.equal(remaining[0]?.deposited, 3n)
-  t.equal(vaultOf(a).quantity(DIAMOND), 3n)
+  t.equal(vaultOf(a).visible(DIAMOND), 3n)
   const stopped = t.rejects(a.checkpoints.reconcile({ scope: STEVE, mark }, 'undo'), { code: 'NOT_RUNNING' })
   await mesh.pass(100)
   await mesh.passUntil(a.stop())

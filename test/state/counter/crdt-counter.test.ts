@@ -181,3 +181,8 @@ t.test('bytes from anywhere are read or refused, nothing else', async () => {
     ),
   )
 })
+
+t.test('a new counter is empty', async (t) => {
+  t.ok(new CrdtCounter().equals(CrdtCounter.zero()))
+  t.equal(new CrdtCounter().deposit('a', 5).withdraw('b', 2).value, 3n)
+})

@@ -259,13 +259,14 @@ export class Membership {
     const restarted = !isSameStart || isBack
     const isRefuted = isDirect && nowMs - record.sinceMs > DISPUTED_DEPARTURE_MS
     if (record.status === 'left' && !restarted && !isRefuted) return
+    const silentMs = nowMs - record.changedMs
+    if (restarted) this.endRun(record, nowMs)
     record.isLinkedAgain = false
     if (!restarted && record.status !== 'alive') record.flaps += 1
     record.heardMs = nowMs
     record.linkEnd = undefined
     record.sign = sign
     record.via = via
-    const silentMs = nowMs - record.changedMs
     record.changedMs = nowMs
     if (restarted) {
       record.hearsay = undefined
@@ -334,7 +335,10 @@ export class Membership {
     if (record === undefined) return undefined
     const isSameStart = replica === record.sign.replica && starts === record.sign.starts
     if (!isSameStart && !isNewer(sign, record.sign)) return undefined
-    if (!isSameStart) Object.assign(record, { sign, history: undefined, via: undefined, linkEnd: undefined })
+    if (!isSameStart) {
+      if (isHeard(status)) this.endRun(record, nowMs)
+      Object.assign(record, { sign, history: undefined, via: undefined, linkEnd: undefined })
+    }
     // The feeder may not know yet that the server has left, but it does know when that server has come back.
     const isBack = !isSameStart || record.hearsay === 'left'
     this.setHearsay(record, status, nowMs)
@@ -342,6 +346,11 @@ export class Membership {
     if (status === 'left' || (record.status === 'left' && isBack)) this.move(record, status, nowMs)
     else this.judge(record, nowMs)
     return record
+  }
+
+  /** A later run of a server proves the end of the one before, even if the restart was too quick for the detector. */
+  private endRun(record: ServerRecord, nowMs: number): void {
+    if (isHeard(record.status)) this.move(record, 'dead', nowMs)
   }
 
   /** A feeder sends a verdict only when it changes, so a server counts as heard for as long as 'alive' has stood. */

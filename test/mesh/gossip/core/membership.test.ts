@@ -229,7 +229,7 @@ t.test(
     t.equal(membership.replicaOf('x'), 'x@2')
     membership.hear(sign('x', 99, 99, '1'), 61_300)
     t.equal(membership.replicaOf('x'), 'x@2', 'what the old incarnation still says is old')
-    t.same(changes, [])
+    t.same(changes, ['x: alive>dead', 'x: dead>alive'])
   },
 )
 
@@ -356,6 +356,15 @@ t.test('a late report of a departure is refuted by the link or by the feeder', a
   }
   t.same(statusesAt(1_000), ['left', 'left'], 'these may have been in flight')
   t.same(statusesAt(11_000), ['alive', 'alive'])
+})
+
+t.test('a later run ends the one before, by a heartbeat or by a verdict', async (t) => {
+  const { changes, membership } = watched()
+  for (const starts of [1, 2, 2]) {
+    membership.hear(sign('linked', 1, starts), 0, 'linked')
+    membership.adopt([{ replica: 'far@1', starts, status: 'alive' }], false, 0)
+  }
+  t.same(changes.slice(2), ['linked: alive>dead', 'linked: dead>alive', 'far: alive>dead', 'far: dead>alive'])
 })
 
 t.test('an edge believes its feeder over a late report of a departure', async (t) => {

@@ -66,7 +66,6 @@ public final class InMemorySyncProvider implements SyncProvider {
     @Override
     public CompletableFuture<Void> disconnect() {
         identity = null;
-        subscribers.clear();
         return CompletableFuture.completedFuture(null);
     }
 
@@ -89,9 +88,6 @@ public final class InMemorySyncProvider implements SyncProvider {
 
     @Override
     public void subscribe(SyncSubscriber subscriber) {
-        if (!isConnected()) {
-            throw SiloMeshClient.notConnected();
-        }
         subscribers.add(subscriber);
     }
 
@@ -198,7 +194,7 @@ public final class InMemorySyncProvider implements SyncProvider {
 
     private void deliver(SyncSubscriber subscriber, SyncEvent event) {
         boolean isWanted = event.type() == SyncEventType.STORAGE_SYNC_FULL || subscriber.types().contains(event.type());
-        if (isWanted && subscribers.contains(subscriber)) {
+        if (isWanted && isConnected() && subscribers.contains(subscriber)) {
             subscriber.onEvent(event);
         }
     }

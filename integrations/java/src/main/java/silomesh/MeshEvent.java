@@ -52,7 +52,7 @@ public record MeshEvent(Map<String, Object> fields) {
         }
         return new SyncEvent(
                 uuidOf(eventId()),
-                SyncEventType.valueOf(type()),
+                SyncEventType.of(type()),
                 uuidOf(entityId()),
                 (String) fields.get("entityType"),
                 new ServerIdentity((String) fields.get("origin"), clusterId, "", 0),

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -44,6 +45,8 @@ import java.util.stream.Stream;
  */
 public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration LONGEST_START = Duration.ofMinutes(1);
+    private static final long ASK_STARTING_EVERY_MS = 50;
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
     /** Each lock that is awaited occupies one of the node's request slots. */
     private static final int MOST_LOCKS = 32;
@@ -77,7 +80,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final Views views = new Views(this);
     private final Semaphore lockSlots = new Semaphore(MOST_LOCKS, true);
     private final Set<Subscription> subscriptions = ConcurrentHashMap.newKeySet();
-    private final Map<SyncSubscriber, Subscription> subscribers = new ConcurrentHashMap<>();
+    /** Each has its subscription of the present connection, or null without one. The client's lock guards the map. */
+    private final Map<SyncSubscriber, Subscription> subscribers = new HashMap<>();
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
@@ -111,7 +115,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         this.workers = new Workers(transport, this.game);
     }
 
-    /** Connects to the node, whatever its identity. It waits up to 30 seconds for a node that is still starting. */
+    /**
+     * Connects to the node, whatever its identity. It waits up to 30 seconds for the node to answer, and then until a
+     * starting node has caught up: for ten seconds, or for a minute if that is a new one that reaches its mesh.
+     */
     public CompletableFuture<Void> connect() {
         return connect(null);
     }
@@ -123,8 +130,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return workers.submit("connect", () -> {
             connecting.acquire();
             try {
+                ServerIdentity node = greet(identity);
                 long endNanos = System.nanoTime() + CONNECT_TIMEOUT.toNanos();
-                ServerIdentity node = greet(identity, endNanos);
                 synchronized (this) {
                     if (connection != null && connection.isFenced()) {
                         endLanes();
@@ -293,7 +300,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         List<Map<String, Object>> drafts = events.stream()
                 .map(event -> Json.fields(
-                        "type", event.type().name(),
+                        "type", event.type().publishedName(),
                         "entityType", event.entityType(),
                         "entityId", Objects.toString(event.entityId(), null),
                         "payload", event.payload()))
@@ -302,15 +309,23 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     @Override
-    public void subscribe(SyncSubscriber subscriber) {
+    public synchronized void subscribe(SyncSubscriber subscriber) {
+        if (subscribers.get(subscriber) == null) {
+            subscribers.put(subscriber, connection == null ? null : listenFor(subscriber));
+        }
+    }
+
+    private Subscription listenFor(SyncSubscriber subscriber) {
         String clusterId = connected().node().clusterId();
-        List<String> types = subscriber.types().stream().map(SyncEventType::name).toList();
-        subscribers.computeIfAbsent(
-                subscriber, added -> listen(types, null, event -> added.onEvent(event.toSyncEvent(clusterId))));
+        List<String> types = subscriber.types().stream()
+                .flatMap(type -> Stream.of(type.name(), type.publishedName()))
+                .distinct()
+                .toList();
+        return listen(types, null, event -> subscriber.onEvent(event.toSyncEvent(clusterId)));
     }
 
     @Override
-    public void unsubscribe(SyncSubscriber subscriber) {
+    public synchronized void unsubscribe(SyncSubscriber subscriber) {
         Subscription subscription = subscribers.remove(subscriber);
         if (subscription != null) {
             subscription.close();
@@ -322,7 +337,8 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      *
      * @param types names of {@link SyncEventType}, {@code WITHDRAWAL_COMPENSATED}, {@code CONTAINER_TRANSFER_…} or
      *     {@code custom:…}
-     * @param cursor a saved {@link Subscription#cursor}, or null to begin before the next call of this client
+     * @param cursor a saved {@link Subscription#cursor}, {@link Subscription#OLDEST}, or null to begin before the next
+     *     call of this client
      * @param listener runs on the game's executor
      */
     public Subscription listen(List<String> types, String cursor, Consumer<MeshEvent> listener) {
@@ -526,8 +542,13 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     /** The identity is checked before any claim, so that a wrong address fences nobody. */
-    private ServerIdentity greet(ServerIdentity expected, long endNanos) throws Exception {
-        Map<String, Object> answer = persist(endNanos, () -> transport.get("/v1/client", Map.of("name", name)));
+    private Map<String, Object> askNode() throws Exception {
+        long endNanos = System.nanoTime() + CONNECT_TIMEOUT.toNanos();
+        return persist(endNanos, () -> transport.get("/v1/client", Map.of("name", name)));
+    }
+
+    private ServerIdentity greet(ServerIdentity expected) throws Exception {
+        Map<String, Object> answer = askNode();
         ServerIdentity node =
                 new ServerIdentity((String) answer.get("serverId"), (String) answer.get("clusterId"), "", 0);
         if (expected != null && !node.equals(new ServerIdentity(expected.serverId(), expected.clusterId(), "", 0))) {
@@ -536,6 +557,12 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
         if (!(answer.get("version") instanceof String version) || version.matches("0\\..*")) {
             throw SiloMeshException.refused("CONFIG_INVALID", "this client needs a node of 1.0.0 or later; upgrade the node first");
+        }
+        // The node bounds this wait, unless it keeps restarting.
+        long endNanos = System.nanoTime() + LONGEST_START.toNanos();
+        while (answer.containsKey("starting") && System.nanoTime() - endNanos < 0) {
+            Thread.sleep(ASK_STARTING_EVERY_MS);
+            answer = askNode();
         }
         return node;
     }
@@ -555,6 +582,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
                     new Lane(name, instance, main, transport, game, workers),
                     new Lane(name + ".strong", instance, strong, transport, game, workers),
                     new Attendant(name, instance, transport, workers));
+            subscribers.replaceAll((subscriber, running) -> running == null ? listenFor(subscriber) : running);
             startReconciler();
         }
     }
@@ -617,7 +645,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
                 closings++;
                 subscriptions.forEach(Subscription::close);
                 subscriptions.clear();
-                subscribers.clear();
+                subscribers.replaceAll((subscriber, ended) -> null);
             }
         }
 

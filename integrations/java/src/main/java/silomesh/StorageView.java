@@ -166,6 +166,12 @@ public final class StorageView implements AutoCloseable {
                 .thenAccept(sums -> {
                     note(before.join());
                     apply(found, true, sums);
+                })
+                .whenComplete((done, failure) -> {
+                    // A node that has never loaded refuses the pages, and its standing says why.
+                    if (failure != null) {
+                        before.thenAccept(this::note);
+                    }
                 });
     }
 

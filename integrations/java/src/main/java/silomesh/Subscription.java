@@ -14,6 +14,9 @@ import java.util.function.Consumer;
 
 /** Follows the events of the mesh by long poll, and resumes at its cursor when the node has restarted. */
 public final class Subscription implements AutoCloseable {
+    /** The cursor with which a listener that has saved none gets all published events that are still retained. */
+    public static final String OLDEST = "oldest";
+
     private final Transport transport;
     private final Executor game;
     private final String types;

@@ -7,10 +7,14 @@ import java.util.function.Supplier;
 
 /** Events, locks, counters and shared state of a cluster of game servers. */
 public interface SyncProvider {
-    /** Connects to the cluster. It fails with {@code CONFIG_INVALID} if the node has another server or cluster id. */
+    /**
+     * Connects to the cluster, and waits for a bounded time until a starting node has caught up. One that has never loaded
+     * then refuses reads with {@code NOT_LOADED}. It fails with {@code CONFIG_INVALID} if the node has another server or
+     * cluster id.
+     */
     CompletableFuture<Void> connect(ServerIdentity identity);
 
-    /** Ends all subscriptions, and completes when the earlier calls have been answered. */
+    /** Completes when the earlier calls have been answered. Subscribers stay subscribed for the next connection. */
     CompletableFuture<Void> disconnect();
 
     /**
@@ -25,7 +29,7 @@ public interface SyncProvider {
     /** Publishes up to 1,000 events in order. If one is refused, none is published. */
     CompletableFuture<Void> publishBatch(List<SyncEvent> events);
 
-    /** Delivers the events from now on to the subscriber, at least once. */
+    /** Delivers the events from now on to the subscriber, at least once, whenever the provider is connected. */
     void subscribe(SyncSubscriber subscriber);
 
     /** Ends a subscription. It does nothing if the subscriber is not subscribed. */
