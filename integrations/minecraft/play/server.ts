@@ -172,6 +172,7 @@ function withoutCheckpoints<State>(
   const of: typeof stores.of = (id, options) => {
     const store = stores.of(id, options)
     const careless: SaveStore<unknown> = {
+      comparesAndSwaps: true,
       async read(context) {
         const stored = await store.read(context)
         return stored && { state: stored.state, mark: null }
