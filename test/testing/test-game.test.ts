@@ -50,20 +50,31 @@ t.test('a story shows a move between the inventories of one player', async (t) =
 })
 
 t.test('a negative amount does not balance the coins that were made out of it', async (t) => {
+  const pay = (from: Hero, to: Hero) => {
+    from.bag[COIN]! -= 500
+    to.bag[COIN]! += 500
+  }
   const onCredit: GameTest<Hero> = {
     ...BRIEF,
     faults: [],
     servers: 1,
-    actions: {
-      pay: ({ me, other, server }) =>
-        server.together([me.session, other.session], () => {
-          me.state.bag[COIN]! -= 500
-          other.state.bag[COIN]! += 500
-        }),
-    },
+    actions: { pay: ({ me, other }) => pay(me.state, other.state) },
   }
   await t.rejects(testGame(onCredit), { message: /is overdrawn, with -\d+ game:coin/ })
   await t.resolves(testGame({ ...onCredit, allowOverdrafts: true }))
+
+  const inDeal: GameTest<Hero>['actions'] = {
+    pay({ me, other, server }) {
+      try {
+        server.together([me.session, other.session], () => pay(me.state, other.state))
+      } catch {
+        // The test fails although the game hides the error.
+      }
+    },
+  }
+  await t.rejects(testGame({ ...onCredit, actions: inDeal, allowOverdrafts: true }), {
+    message: /has -400 of game:coin after a deal/,
+  })
 })
 
 t.test('a test that shows nothing does not pass', async (t) => {

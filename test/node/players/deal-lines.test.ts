@@ -29,13 +29,12 @@ t.test('each player has a net line for a save, which only a search with deals gi
 t.test('a move through a storage, a settled debt and an inner deal are not counted twice', async (t) => {
   const { ann, bob, chest, give, lines, server, until } = await dealers(t)
   bob.session.correct([{ text: COIN, amount: -3n, by: undefined }])
-  const failing = () => {
+  const change = () => {
     move(ann, bob, 10)
     bob.session.storage('vault').insert(COIN, 5)
     give(ann, chest, 1)
-    throw new Error('the game has failed')
   }
-  t.throws(() => server.together([ann.session, bob.session], failing), /the game has failed/)
+  server.together([ann.session, bob.session], change)
   await until(ann.session.save())
   t.same(await lines(), ['player:ann dealt -10 player:bob', 'player:ann dealt -1 world:chest'])
   t.same((await lines('player:bob')).sort(), [
