@@ -12,4 +12,4 @@ await Promise.all([lobby.ready, mine.ready])
 lobby.storage('vault').deposit('minecraft:diamond', 100)
 for await (const { quantity } of mine.storage('vault').changes()) if (quantity === 100n) break
 const taken = await mine.storage('vault').withdraw('minecraft:diamond', 30)
-log('mine-1 takes', taken.amount, await taken.settled)
+log('mine-1 takes', taken.amount, taken.kind)

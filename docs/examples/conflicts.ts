@@ -20,8 +20,8 @@ await mesh.pass(5_000)
 const before = lobby.storage('vault').counter('diamond')
 
 // Both servers see ten diamonds, and neither has heard of the other's withdrawal.
-const small = mine.storage('vault').withdrawNow('diamond', 7)
-const large = arena.storage('vault').withdrawNow('diamond', 8)
+const small = mine.storage('vault').withdrawNow('diamond', 7, { mode: 'optimistic' })
+const large = arena.storage('vault').withdrawNow('diamond', 8, { mode: 'optimistic' })
 log('mine:', await mesh.passUntil(small.settled))
 log('arena:', await mesh.passUntil(large.settled))
 

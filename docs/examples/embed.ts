@@ -30,9 +30,9 @@ log('mine-1 sees', await mine.storage('vault').read('minecraft:diamond', { level
 const taken = lobby.storage('vault').tryWithdraw('minecraft:diamond', 30)
 log('lobby-1 takes', taken?.amount, taken?.kind)
 
-// `withdraw` also succeeds without the rights, provisionally, and is settled in the background.
+// `withdraw` borrows the rights first, and resolves once the withdrawal is on disk.
 const other = await mine.storage('vault').withdraw('minecraft:diamond', 50)
-log('mine-1 takes', other.amount, other.kind, await other.settled)
+log('mine-1 takes', other.amount, other.kind)
 
 try {
   mine.storage('vault').withdrawNow('minecraft:diamond', 1_000)

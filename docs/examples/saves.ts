@@ -35,7 +35,7 @@ steve.items.diamond -= 24
 
 // An asynchronous one goes through run(), so that no save falls between its two halves.
 await steve.session.run(async (scope) => {
-  const { amount } = await mine.storage('vault').withdraw('diamond', 4, { mode: 'backed', scope })
+  const { amount } = await mine.storage('vault').withdraw('diamond', 4, { scope })
   steve.items.diamond += Number(amount)
 })
 

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory, type SaveStores } from 'silo-mesh'
 import { TestMesh } from 'silo-mesh/testing'
 
-// The code to test: a shop that sells diamonds on every server.
+// The code to test: a shop that sells diamonds on every server, even those whose rights are out of reach.
 async function sell(node: MeshNode, amount: number): Promise<string> {
-  const taken = await node.storage('shop').withdraw('minecraft:diamond', amount)
+  const taken = await node.storage('shop').withdraw('minecraft:diamond', amount, { mode: 'optimistic' })
   return taken.settled
 }
 

@@ -20,8 +20,8 @@ for (const node of [north, south]) {
   })
 }
 
-// 'backed': borrows the rights first, and fails with a clear error instead of taking a risk.
-const safe = await south.storage('vault').withdraw('minecraft:emerald', 4, { mode: 'backed' })
+// `withdraw` borrows the rights first, and fails with a clear error instead of taking a risk.
+const safe = await south.storage('vault').withdraw('minecraft:emerald', 4)
 log('south took', safe.amount, safe.kind)
 
 // Cut the network. Each side continues within its rights.
@@ -29,13 +29,13 @@ mesh.cut('north', 'south')
 const backed = north.storage('vault').tryWithdraw('minecraft:emerald', 6)
 log('north took', backed?.amount, backed?.kind)
 try {
-  await south.storage('vault').withdraw('minecraft:emerald', 5, { mode: 'backed', timeoutMs: 200 })
+  await south.storage('vault').withdraw('minecraft:emerald', 5, { timeoutMs: 200 })
 } catch (error) {
   if (!(error instanceof InsufficientRightsError)) throw error
   log('south was refused, holders:', error.holders)
 }
-// Optimistic: six are visible here, so south takes them, provisionally. North has taken the same six.
-const risky = south.storage('vault').withdrawNow('minecraft:emerald', 6)
+// The optimistic mode takes that risk. Six are visible here, so south takes them, provisionally. North has taken the same six.
+const risky = south.storage('vault').withdrawNow('minecraft:emerald', 6, { mode: 'optimistic' })
 log('south took', risky.amount, risky.kind)
 
 // Heal the network. The provisional withdrawal loses, and south puts the items back, once.

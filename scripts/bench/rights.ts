@@ -40,7 +40,10 @@ async function backedShare(size: number, seconds: number): Promise<number> {
   let backed = 0
   for (let made = 0; made < total; made++) {
     const storage = random.pick(fleet.servers).node.storage('vault')
-    if (storage.withdrawNow(items[made % ITEMS]!, random.integer(1, LARGEST_AMOUNT)).kind === 'backed')
+    if (
+      storage.withdrawNow(items[made % ITEMS]!, random.integer(1, LARGEST_AMOUNT), { mode: 'optimistic' })
+        .kind === 'backed'
+    )
       backed += 1
     await fleet.pass(EVERY_MS / ITEMS)
   }

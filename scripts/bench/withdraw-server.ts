@@ -41,7 +41,8 @@ async function withdraw({ storage, items, perSecond, seconds }: WithdrawLoad): P
   let taken = 0
   for (let elapsedMs = 0; elapsedMs < seconds * 1000; elapsedMs = performance.now() - startedMs) {
     const due = Math.floor((elapsedMs / 1000) * perSecond)
-    for (; taken < due; taken++) share[vault.withdrawNow(itemKey(taken % items), 1).kind] += 1
+    for (; taken < due; taken++)
+      share[vault.withdrawNow(itemKey(taken % items), 1, { mode: 'optimistic' }).kind] += 1
     await delay(TICK_MS)
   }
   return share

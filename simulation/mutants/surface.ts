@@ -99,9 +99,9 @@ const unknownError: Mutant = {
   withinSeeds: 10,
   apply(run) {
     run.override(Storage.prototype, 'withdrawNow', (original) => {
-      return function (this: Storage, item, amount) {
+      return function (this: Storage, item, amount, options) {
         try {
-          return original.call(this, item, amount)
+          return original.call(this, item, amount, options)
         } catch {
           throw new TypeError('something went wrong')
         }

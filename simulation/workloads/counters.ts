@@ -105,7 +105,9 @@ export function perform(
     // An attribution changes how the cell names its maker, which matters where a copy changes its incarnation.
     const options = run.copy !== undefined && BigInt(amount) % 2n === 0n ? { by: 'player' } : undefined
     receipt =
-      kind === 'deposit' ? storage.deposit(named, amount) : storage.withdrawNow(named, amount, options)
+      kind === 'deposit'
+        ? storage.deposit(named, amount)
+        : storage.withdrawNow(named, amount, { ...options, mode: 'optimistic' })
   } catch (error) {
     if (!hasCode(error, REFUSALS)) run.fail('O2', `${kind} refused: ${textOf(error)}`, server.number)
     return

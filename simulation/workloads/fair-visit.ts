@@ -164,7 +164,7 @@ export class FairVisit {
 
   /** Only a provisional withdrawal gets at a sword whose insertion is not saved, and so can leave somebody owing it. */
   private snatch(node: MeshNode, { scope }: SaveSession, item: string): void {
-    node.storage(STALL).withdrawNow(item, 1, { scope })
+    node.storage(STALL).withdrawNow(item, 1, { scope, mode: 'optimistic' })
     this.items[item] = (this.items[item] ?? 0) + 1
   }
 

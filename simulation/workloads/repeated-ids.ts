@@ -163,7 +163,10 @@ export class Mall {
     attempt(run, server, `take ${item}`, async (node) => {
       const shop = node.storage(SHOP, world === undefined ? {} : { world })
       const all = shop.visible(item)
-      const withdrawal = beside && all > 0n ? shop.withdrawNow(item, all) : shop.takeHeld(item, 1_000, {})
+      const withdrawal =
+        beside && all > 0n
+          ? shop.withdrawNow(item, all, { mode: 'optimistic' })
+          : shop.takeHeld(item, 1_000, {})
       // A crash may lose the withdrawal until it is durable.
       taken.most += withdrawal.amount
       await withdrawal.durable

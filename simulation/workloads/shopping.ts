@@ -100,7 +100,7 @@ export class Shopping {
       purse.items -= amount
       return
     }
-    if (isWithdrawal) shop.withdrawNow(buyer.item, amount, { scope, operationId })
+    if (isWithdrawal) shop.withdrawNow(buyer.item, amount, { scope, operationId, mode: 'optimistic' })
     else shop.deposit(buyer.item, amount, { scope, operationId })
     purse.items += isWithdrawal ? amount : -amount
     purse.next += 1

@@ -384,7 +384,7 @@ export class Visit implements Stay {
       )
       this.inventory.items += amount
     } else if (kind < 0.8 && !this.run.options.backedOnly && this.takeOverAfterMs === undefined) {
-      storage.withdrawNow(item, amount, options)
+      storage.withdrawNow(item, amount, { ...options, mode: 'optimistic' })
       this.inventory.items += amount
     } else {
       await session.run(async () => {

@@ -189,7 +189,8 @@ function perform(run: Run, node: MeshNode, storage: Storage, wish: Wish, kind: K
       const receipt = storage.tryWithdraw(item, amount, options)
       if (receipt) done(run, node, wish, receipt)
       else run.withdrawals.counts.refused += 1
-    } else if (kind === 'now') done(run, node, wish, storage.withdrawNow(item, amount, options))
+    } else if (kind === 'now')
+      done(run, node, wish, storage.withdrawNow(item, amount, { ...options, mode: 'optimistic' }))
     else withdraw(run, node, storage, wish, kind, options)
   } catch (error) {
     refused(run, wish, error)
@@ -200,7 +201,7 @@ function withdraw(run: Run, node: MeshNode, storage: Storage, wish: Wish, kind: 
   const { amount, draw, server } = wish
   const item = wish.alias ?? wish.item
   const { generation } = server
-  const mode = kind === 'backed' ? { mode: kind, timeoutMs: draw.pick([0, 300, 1_000, 3_000]) } : {}
+  const mode = kind === 'optimistic' ? { mode: kind } : { timeoutMs: draw.pick([0, 300, 1_000, 3_000]) }
   // From here on it may happen, whatever becomes of this process.
   const isFirst = !mayHaveHappened(run, wish)
   const entries = entriesOf(run, wish)

@@ -226,7 +226,7 @@ class Attempt {
   ): Promise<string> {
     const changes = operation.changes!(input, this.services)
     const { acceptsFewer = false, storage, taker, timeoutMs = 0, writes } = changes
-    // A trade may only insert.
+    // A trade may only insert, and an optimistic withdrawal needs no rights.
     if (writes.length === 0) return this.write(index, operation, input, journal)
     const { clock } = this.services.core.environment
     const startedMs = clock.monotonicMs()

@@ -17,7 +17,7 @@ export function checkNodes(check: CheckBackend): void {
     one.storage('vault').deposit(ITEM, 100)
     await sees(bench, two, 100n)
     assert.equal(two.storage('vault').tryWithdraw(ITEM, 1), undefined, 'the rights are elsewhere')
-    const taken = await two.storage('vault').withdraw(ITEM, 60)
+    const taken = await two.storage('vault').withdraw(ITEM, 60, { mode: 'optimistic' })
     assert.equal(await taken.settled, 'confirmed')
     await sees(bench, one, 40n)
     const { outcome, servers } = await one.audit.mesh(PATIENT)
@@ -66,7 +66,7 @@ export function checkNodes(check: CheckBackend): void {
         for (const node of nodes) node.storage('vault').deposit(ITEM, 10)
         expected += 20n
         if (round % 5 !== 4) continue
-        const taken = await nodes[round % 2]!.storage('vault').withdraw(ITEM, 15)
+        const taken = await nodes[round % 2]!.storage('vault').withdraw(ITEM, 15, { mode: 'optimistic' })
         if ((await taken.settled) === 'confirmed') expected -= 15n
       }
       backends[0]!.isAway = true

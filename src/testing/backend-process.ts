@@ -11,7 +11,7 @@ const handlersOf = (node: MeshNode) => ({
     await node.storage('vault').deposit(ITEM, amount).durable
   },
   withdraw: async (amount: number) => {
-    const taken = await node.storage('vault').withdraw(ITEM, amount)
+    const taken = await node.storage('vault').withdraw(ITEM, amount, { mode: 'optimistic' })
     return taken.settled
   },
   quantity: async () => String(node.storage('vault').visible(ITEM)),

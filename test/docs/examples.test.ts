@@ -77,7 +77,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'factory.ts': [],
   // test/cli/nat.test.ts plays this one.
   'friends.ts': [],
-  'backend.ts': [/^mine-1 takes 30n confirmed$/m],
+  'backend.ts': [/^mine-1 takes 30n backed$/m],
   'backups.ts': [/^the taxes pause for backups$/m],
   'batches.ts': [
     /^left: \[ \{ item: 'minecraft:iron_ingot', quantity: 5n, attainable: 5n \} \]$/m,
@@ -113,7 +113,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
     /^lobby-1 sees 100n$/m,
     /^mine-1 sees 100n$/m,
     /^lobby-1 takes 30n backed$/m,
-    /^mine-1 takes 50n (backed|provisional) confirmed$/m,
+    /^mine-1 takes 50n backed$/m,
     /^refused: INSUFFICIENT_QUANTITY 20n$/m,
     /^lobby-1 notices minecraft:diamond_sword\{damage:5\} 1n$/m,
   ],

@@ -76,7 +76,7 @@ const ROWS: readonly Row[] = [
     ['storage deposit', 'storage withdraw'],
   ],
   [
-    'withdraw provisionally',
+    'withdraw provisionally, in mode `optimistic`',
     ['storage.withdraw', 'node.withdrawals'],
     ['withdraw', 'withdrawals.compensations', 'withdrawals.acknowledge'],
     THROUGH_CALL,

@@ -99,7 +99,7 @@ t.test(
     await poller.poll()
     mesh.cut('a', 'b')
     a.storage('vault').tryWithdraw('coal', 10)
-    const { id } = b.storage('vault').withdrawNow('coal', 10, { by: 'steve' })
+    const { id } = b.storage('vault').withdrawNow('coal', 10, { by: 'steve', mode: 'optimistic' })
     await mesh.pass(100)
     mesh.heal()
     const expected = [

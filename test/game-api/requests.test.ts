@@ -251,7 +251,9 @@ t.test('a compensation is listed until it is acknowledged, and that answer is re
   mesh.cut('a', 'b')
   a.storage('vault').tryWithdraw('coal', 10)
   const { send } = gameOf(mesh, b)
-  const [{ id, kind }] = await send(request(1, move('withdraw', 'coal', 10, { by: 'steve' })))
+  const [{ id, kind }] = await send(
+    request(1, move('withdraw', 'coal', 10, { by: 'steve', mode: 'optimistic' })),
+  )
   t.equal(kind, 'provisional')
   mesh.heal()
   await mesh.passUntil(new Promise((resolve) => b.on('compensated', resolve)))

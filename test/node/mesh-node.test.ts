@@ -34,14 +34,20 @@ t.test('three servers share one storage', async (t) => {
   t.equal(c.storage('vault').quantity(DIAMOND), 100n)
 
   t.test('what was deposited anywhere can be withdrawn anywhere', async (t) => {
-    const taken = b.storage('vault').withdrawNow(DIAMOND, 30n)
+    const taken = b.storage('vault').withdrawNow(DIAMOND, 30n, { mode: 'optimistic' })
     t.equal(taken.amount, 30n)
     await taken.reached('QUORUM')
     await until(
       () => a.storage('vault').quantity(DIAMOND) === 70n && c.storage('vault').quantity(DIAMOND) === 70n,
     )
-    t.throws(() => c.storage('vault').withdrawNow(DIAMOND, 71), InsufficientQuantityError)
-    t.throws(() => c.storage('vault').withdrawNow('minecraft:emerald', 1), InsufficientQuantityError)
+    t.throws(
+      () => c.storage('vault').withdrawNow(DIAMOND, 71, { mode: 'optimistic' }),
+      InsufficientQuantityError,
+    )
+    t.throws(
+      () => c.storage('vault').withdrawNow('minecraft:emerald', 1, { mode: 'optimistic' }),
+      InsufficientQuantityError,
+    )
     t.equal(c.storage('vault').quantity(DIAMOND), 70n)
   })
 
@@ -54,7 +60,7 @@ t.test('three servers share one storage', async (t) => {
     await until(() =>
       [a, b, c].every((node) => node.storage('vault').quantity('minecraft:cobblestone') === expected),
     )
-    a.storage('vault').withdrawNow('minecraft:cobblestone', expected - 1n)
+    a.storage('vault').withdrawNow('minecraft:cobblestone', expected - 1n, { mode: 'optimistic' })
     await until(() =>
       [a, b, c].every((node) => node.storage('vault').quantity('minecraft:cobblestone') === 1n),
     )
@@ -149,7 +155,11 @@ t.test('three servers share one storage', async (t) => {
       -1n,
     ]) {
       t.throws(() => vault.deposit(DIAMOND, amount as number), InvalidArgumentError, String(amount))
-      t.throws(() => vault.withdrawNow(DIAMOND, amount as number), InvalidArgumentError, String(amount))
+      t.throws(
+        () => vault.withdrawNow(DIAMOND, amount as number, { mode: 'optimistic' }),
+        InvalidArgumentError,
+        String(amount),
+      )
     }
     for (const item of [
       '',

@@ -37,7 +37,7 @@ const programs: Readonly<Record<string, () => Promise<unknown>>> = {
     const receipt = vault.deposit('minecraft:emerald', 1)
     const late = await outcome(receipt.reached('QUORUM', { timeoutMs: 50 }))
     // After a restart it cannot be certain of its rights until it has met a peer.
-    const provisional = await vault.withdraw('minecraft:diamond', 1)
+    const provisional = await vault.withdraw('minecraft:diamond', 1, { mode: 'optimistic' })
     const pending = {
       ready: node.ready,
       reached: receipt.reached('STRONG', { timeoutMs: 60_000 }),

@@ -48,7 +48,7 @@ if (listens) {
 const vault = node.storage('vault')
 const handlers = {
   async withdraw({ amount, item }: { item: string; amount: number }) {
-    const withdrawal = await vault.withdraw(item, amount)
+    const withdrawal = await vault.withdraw(item, amount, { mode: 'optimistic' })
     await withdrawal.durable
     return withdrawal.id ?? withdrawal.kind
   },

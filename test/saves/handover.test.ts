@@ -215,7 +215,12 @@ async function overdraw(world: Awaited<ReturnType<typeof twoServers>>): Promise<
   hub.storage('vault').tryWithdraw(DIAMOND, 10)
   game
     .storage('vault')
-    .withdrawNow(DIAMOND, 10, { scope: steve.session.scope, by: 'steve', operationId: 'click-1' })
+    .withdrawNow(DIAMOND, 10, {
+      scope: steve.session.scope,
+      by: 'steve',
+      operationId: 'click-1',
+      mode: 'optimistic',
+    })
   steve.diamonds += 10
   return steve
 }

@@ -17,7 +17,7 @@ async function overdraw({ game, hub, mesh }: Awaited<ReturnType<typeof twoServer
   await mesh.pass(5_000)
   mesh.cut('hub', 'game')
   hub.storage('vault').tryWithdraw(DIAMOND, 10)
-  return game.storage('vault').withdrawNow(DIAMOND, 10, { scope: STEVE, by: 'steve' }).id!
+  return game.storage('vault').withdrawNow(DIAMOND, 10, { scope: STEVE, by: 'steve', mode: 'optimistic' }).id!
 }
 
 t.test('reconcile lists a compensation that was acknowledged after the save', async (t) => {

@@ -202,7 +202,7 @@ t.test('a compensation is taken from the inventory without any code', async (t) 
   const { bag, session } = await login(game)
   mesh.cut('hub', 'game')
   hub.storage('vault').tryWithdraw(EMERALD, 10)
-  game.storage('vault').withdrawNow(EMERALD, 10, { scope: session.scope })
+  game.storage('vault').withdrawNow(EMERALD, 10, { scope: session.scope, mode: 'optimistic' })
   bag.items[EMERALD] = 4
   mesh.heal()
   await mesh.pass(30_000)

@@ -263,7 +263,7 @@ t.test('operation ids and provisional withdrawals are refused in the scope', asy
   t.throws(() => storage.deposit(DIAMOND, 1, { scope, operationId: 'a' }), refusal)
   t.throws(() => storage.tryWithdraw(DIAMOND, 1, { scope, operationId: 'b' }), refusal)
   t.throws(() => storage.batch([{ item: DIAMOND, withdraw: 1 }], { scope, operationId: 'c' }), refusal)
-  t.throws(() => storage.withdrawNow(DIAMOND, 1, { scope }), refusal)
+  t.throws(() => storage.withdrawNow(DIAMOND, 1, { scope, mode: 'optimistic' }), refusal)
   await t.rejects(
     session.run(() => storage.withdraw(DIAMOND, 1, { scope, mode: 'optimistic' })),
     refusal,

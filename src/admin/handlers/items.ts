@@ -2,6 +2,7 @@ import { DefinitionMissingError, NotFoundError } from '../../base/model/errors.j
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
+import { reachedAfterTake } from '../../items/storage/awaited-withdrawal.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { WithdrawalCase } from '../../items/withdrawals/withdrawal.js'
@@ -58,7 +59,7 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
     },
     withdraw: async ({ amount, mode, timeout_ms: timeoutMs, by, operation_id: operationId, ...change }) => {
       const storage = openStorage(node, change.storage, change.world)
-      const options = { level: change.level, timeoutMs, ...(mode && { mode }), ...named(by, operationId) }
+      const options = { level: change.level, timeoutMs, mode, ...named(by, operationId) }
       const taken = await storage.withdraw(change.item, BigInt(amount), options)
       return { ...describeChange(storage, taken, change), kind: taken.kind, withdrawal_id: taken.id ?? null }
     },
@@ -71,8 +72,7 @@ export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<Ite
     take: async ({ amount, timeout_ms: timeoutMs, by, operation_id: operationId, ...change }) => {
       const storage = openStorage(node, change.storage, change.world)
       const taken = await storage.take(change.item, BigInt(amount), { timeoutMs, ...named(by, operationId) })
-      // As in `withdraw`, a backed withdrawal is already final, so STRONG only adds a majority.
-      await taken.reached(change.level === 'STRONG' ? 'QUORUM' : change.level, { timeoutMs })
+      await reachedAfterTake(taken, change.level, { timeoutMs })
       return describeChange(storage, taken, change)
     },
     conflicts: each(() => node.withdrawals.conflicts()),

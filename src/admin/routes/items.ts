@@ -95,7 +95,7 @@ export const itemRoutes = {
   withdraw: call(
     'POST /v1/storages/{storage}/withdrawals',
     'Take items out of a storage',
-    { ...change, mode: v.exactOptional(v.picklist(['optimistic', 'backed'])) },
+    { ...change, mode: v.exactOptional(v.picklist(['optimistic', 'backed']), 'backed') },
     v.object({ ...changed, kind: v.picklist(['backed', 'provisional']), withdrawal_id: nullableText }),
   ),
   insert: call(

@@ -2,6 +2,22 @@ import { toJsonValue } from '../util/json-safe.js'
 import { flagOfScope } from './advised-commands.js'
 import type { LockedItems } from './shortfall.js'
 
+/** The withdrawal that an error carries: the very `Withdrawal` or `Receipt` with which the call would have resolved. */
+export interface TakenItems {
+  /** How many items were taken. It is 0 for a batch, and the sum of all kinds for a drain. */
+  readonly amount: bigint
+  /** 'durable' when the journal holds the withdrawal. */
+  readonly state: 'pending' | 'durable'
+  /** Resolves once a crash can no longer bring the items back, so that they may be handed out. */
+  readonly durable: Promise<void>
+  /** As `Withdrawal.kind`, after `withdraw` and `take`. */
+  readonly kind?: 'backed' | 'provisional'
+  /** As `Withdrawal.id`. */
+  readonly id?: string | undefined
+  /** As `Withdrawal.settled`, after `withdraw` and `take`. */
+  readonly settled?: Promise<'confirmed' | 'compensated' | 'kept'>
+}
+
 /** Every error that silo-mesh throws on purpose. There is one class per meaning, with a stable `code`. */
 export abstract class SiloMeshError extends Error {
   /** Names the class in logs and across processes, in every version of silo-mesh. */
@@ -12,10 +28,20 @@ export abstract class SiloMeshError extends Error {
    * Whether the operation may have happened or may still happen. If so, retry it only with the same operation id.
    */
   readonly indeterminate: boolean = false
+  /**
+   * Set if an awaited withdrawal has failed after it took its items. They are not put back, and a retry under the same
+   * operation id returns this withdrawal. A withdrawal whose error lacks it has taken nothing.
+   */
+  declare readonly withdrawal?: TakenItems
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options)
     this.name = new.target.name
+  }
+
+  /** @internal */
+  carrying(withdrawal: TakenItems): this {
+    return Object.assign(this, { withdrawal })
   }
 
   /** Returns a form suitable for logs and other processes, with quantities as decimal strings. */
@@ -424,6 +450,12 @@ export class OutcomeUnknownError extends SiloMeshError {
   readonly code = 'OUTCOME_UNKNOWN'
   readonly retryable = false
   override readonly indeterminate = true
+  /** Set by `drain`: what it has removed, as in its result. It belongs to the caller once `withdrawal` is durable. */
+  declare readonly removed?: readonly {
+    readonly item: string
+    readonly text: string
+    readonly amount: bigint
+  }[]
 }
 
 /** The operation that holds the lock asks for it again. Locks are not reentrant. */

@@ -127,7 +127,9 @@ export class Game {
         const slots = all.filter((other) => other.inventory === inventory)
         return place.batch(slots.map((slot) => ({ item: gameText(slot.item), deposit: slot.amount })))
       }
-      return kind === 'deposit' ? place.deposit(item, amount) : place.withdrawNow(item, amount)
+      return kind === 'deposit'
+        ? place.deposit(item, amount)
+        : place.withdrawNow(item, amount, { mode: 'optimistic' })
     } catch (error) {
       if (error instanceof SiloMeshError && !error.indeterminate) return error.code
       throw error

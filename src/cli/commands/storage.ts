@@ -114,7 +114,7 @@ function addChange(storage: Command, kind: ChangeKind, context: CommandContext):
     )
     .option(
       '--timeout-ms <ms>',
-      adds ? 'how long to wait for the level' : 'how long to wait for the level, or for rights',
+      adds ? 'how long to wait for the level' : 'how long to wait for rights, the disk and the level',
       wholeNumber(1, MAX_TIMEOUT_MS),
       DEFAULT_TIMEOUT_MS,
     )
@@ -127,10 +127,10 @@ function addChange(storage: Command, kind: ChangeKind, context: CommandContext):
     command.addOption(
       new Option(
         '--mode <mode>',
-        'when this server lacks the rights: take the items provisionally, or borrow the rights first',
+        'when this server lacks the rights: borrow them first, or take the items provisionally',
       )
-        .choices(['optimistic', 'backed'])
-        .default(undefined, 'optimistic; backed at level STRONG'),
+        .choices(['backed', 'optimistic'])
+        .default('backed'),
     )
   }
   addWorld(addClientOptions(command)).addHelpText(

@@ -38,6 +38,14 @@ const otherStorage = v.exactOptional(
   described(v.string(), 'Another storage of the same world, or another shared one.'),
 )
 
+const mode = v.exactOptional(
+  described(
+    v.picklist(['backed', 'optimistic']),
+    'An optimistic withdrawal waits for no rights. Without them it is provisional, and may be compensated.',
+  ),
+  'backed',
+)
+
 const batchWrite = v.strictObject({
   item: itemInput,
   deposit: v.exactOptional(amount),
@@ -137,13 +145,20 @@ export const storageOperations = {
   }),
 
   withdraw: write({
-    summary: 'Takes visible items even without the rights. Such a provisional withdrawal may be compensated.',
-    input: { ...place, item: itemInput, amount, by: caller.by, scope: caller.scope },
+    summary: 'Takes the whole amount or nothing, and borrows the rights for at most timeoutMs.',
+    input: { ...place, item: itemInput, amount, by: caller.by, scope: caller.scope, mode, timeoutMs },
     output: { amount: quantity, kind: v.picklist(['backed', 'provisional']), id: v.optional(v.string()) },
     world,
+    borrows: true,
+    changes(input, { node, storage }) {
+      const wanted = { item: readItem(input.item, node), withdraw: wholeOf(input.amount) }
+      const writes = input.mode === 'backed' ? [wanted] : []
+      return { storage: storage(input), writes, timeoutMs: input.timeoutMs, taker: waiterOf(input, node) }
+    },
     run(input, { node, storage }) {
       const item = readItem(input.item, node)
-      const { amount, id, kind } = storage(input).withdrawNow(item, wholeOf(input.amount), callerOf(input))
+      const options = { ...callerOf(input), mode: input.mode }
+      const { amount, id, kind } = storage(input).withdrawNow(item, wholeOf(input.amount), options)
       return { amount: String(amount), kind, id }
     },
   }),

@@ -10,6 +10,7 @@ import {
   checkOperationOptions,
   type OperationOptions,
 } from '../withdrawals/withdraw-options.js'
+import { AwaitedWithdrawal } from './awaited-withdrawal.js'
 import {
   type BatchOptions,
   type BatchPlace,
@@ -106,12 +107,12 @@ export class Batches implements TransactionPorts {
     // Malformed writes are refused first, since a copy could disguise them.
     rightsNeeded(this.place, writes)
     const known = this.idempotent.receipt(this.callOf(writes, operation), 0)
-    if (known) return known
+    const call = new AwaitedWithdrawal(this.parts, limit.timeoutMs, operation.scope)
+    if (known) return call.onDisk(known)
     // The caller may reuse its array and objects while this call waits.
     const copied = writes.map((write) => ({ ...write }))
-    return this.withRights({ writes: copied, acceptsFewer: false, scope: operation.scope }, limit, () =>
-      this.write(copied, operation),
-    )
+    const wanted = { writes: copied, acceptsFewer: false, scope: operation.scope }
+    return call.onDisk(await this.withRights(wanted, limit, () => this.write(copied, operation)))
   }
 
   /** Calls `write` in the very turn in which the rights that the writes need are here or out of reach. */

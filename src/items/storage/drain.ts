@@ -1,4 +1,4 @@
-import { NotRunningError } from '../../base/model/errors.js'
+import { NotRunningError, type OutcomeUnknownError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { LOADING_REMEDY } from '../../base/model/shortfall.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
@@ -10,11 +10,11 @@ import {
   checkBorrowOptions,
   type OperationOptions,
 } from '../withdrawals/withdraw-options.js'
+import { AwaitedWithdrawal } from './awaited-withdrawal.js'
 import type { ItemView } from './item-view.js'
 import { Receipt } from './receipt.js'
 import type { ItemQuantity } from './storage-host.js'
 import type { StorageParts } from './storage-parts.js'
-import { whenDurable } from './when-durable.js'
 
 /** Options of `Storage.drain()`. A drain is many operations, so it takes no operation id; give it a `scope` instead. */
 export type DrainOptions = Omit<BorrowOptions, 'operationId'>
@@ -38,12 +38,9 @@ export interface DrainResult {
    * a deleted transfer has left in transit, which comes back unless its target takes it.
    */
   readonly remaining: readonly ItemQuantity[]
-  /** The receipt of the last withdrawal. Once that is durable, all of them are. */
+  /** The receipt of all its withdrawals together. */
   readonly receipt: Receipt
-  /**
-   * Why the drain ended early, or undefined when it went through all items. With durability 'sync', an
-   * OutcomeUnknownError says that the journal may lack some of `removed`.
-   */
+  /** Why the drain ended early, or undefined when it went through all items. */
   readonly interruptedBy: Error | undefined
 }
 
@@ -65,6 +62,7 @@ export async function drain(
   parts.admitWithdrawal?.(operation.scope)
   const { clock, scheduler } = host.environment
   if (moveGate.isClosed) await moveGate.whenOpen(limit.signal)
+  const call = new AwaitedWithdrawal(parts, limit.timeoutMs, operation.scope)
   let untilMs = clock.monotonicMs() + limit.timeoutMs
   if (withdrawals.load.isLoading())
     await withdrawals.load.before(
@@ -100,7 +98,7 @@ export async function drain(
         // Until the drain returns, the items are neither in the storage nor with the game, so a hold waits for it.
         unanswered ??= moveGate.enter()
         removed.push(jsonSafe({ item, text, amount: taken.amount }))
-        receipt = taken
+        receipt = taken.after(receipt)
       }
     })
   }
@@ -118,8 +116,8 @@ export async function drain(
     unanswered?.[Symbol.dispose]()
   }
   // An interrupted drain has removed items too, and its caller must learn of them even if the journal fails.
-  await whenDurable(parts, receipt).catch((error: Error) => {
-    interruptedBy = error
+  await call.onDisk(receipt).catch((error: OutcomeUnknownError) => {
+    throw Object.assign(error, { removed })
   })
   return { removed, remaining: remainingIn(parts, view), receipt, interruptedBy }
 }

@@ -70,6 +70,11 @@ export class Receipt {
     return this.#group.durable.wait()
   }
 
+  /** @internal As `durable`, for a caller that may stop waiting. */
+  durableUntilLeft(): { readonly reached: Promise<void>; readonly leave: () => void } {
+    return this.#group.durable.waitUntilLeft()
+  }
+
   /**
    * Resolves once enough servers hold the write to satisfy `level`. `timeoutMs` defaults to 5,000. A rejection does
    * not undo the write.

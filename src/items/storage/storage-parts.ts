@@ -43,7 +43,7 @@ export interface PartitionParts {
   /** Is called when items have entered or left the storages without a scope. */
   readonly movedUnscoped: (group: WriteGroup) => void
   readonly moveGate: MoveGate
-  /** True with durability 'sync', where asynchronous calls resolve only once the journal holds their writes. */
+  /** True with durability 'sync', where even the asynchronous calls of sessions resolve only once the journal holds their writes. */
   readonly awaitsDisk: boolean
   /** Undefined if the node keeps no ledger. */
   readonly recorder: LedgerRecorder | undefined

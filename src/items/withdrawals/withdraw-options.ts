@@ -14,24 +14,29 @@ export interface OperationOptions extends ByOption, ScopeOption {
   readonly operationId?: string
 }
 
-/** Options of `Storage.withdraw()`. */
-export interface WithdrawOptions extends ByOption, ScopeOption {
+/** The option by which a caller asks for items that may have to be given back. */
+export interface ModeOption {
   /**
-   * What to do when this server lacks the rights: take the items provisionally ('optimistic') or borrow the rights
-   * first ('backed'). The default is 'optimistic', or 'backed' with level STRONG.
+   * What to do when this server lacks the rights. The default, 'backed', takes nothing without them. 'optimistic' takes
+   * the items provisionally, so another server may hand out the same ones, and the game must handle a compensation.
    */
   readonly mode?: 'optimistic' | 'backed'
+}
+
+/** Options of `Storage.withdrawNow()`. */
+export interface WithdrawNowOptions extends OperationOptions, ModeOption {}
+
+/** Options of `Storage.withdraw()`. */
+export interface WithdrawOptions extends ByOption, ScopeOption, ModeOption {
   /**
-   * When to resolve. LOCAL, EVENTUAL: this server's journal holds the withdrawal. QUORUM: the journals of a
+   * When to resolve. LOCAL, EVENTUAL: this server's journal holds the withdrawal, as by default outside sessions. QUORUM: the journals of a
    * majority of the known servers do. STRONG: it is backed, and a majority holds it, so it is final and
    * survives the loss of this server.
    */
   readonly level?: ConsistencyLevel
-  /**
-   * How long to wait for rights (mode 'backed') and for the level, together, in milliseconds; default 5,000.
-   */
+  /** How long to wait for rights, the disk and the level together, in milliseconds; default 5,000. */
   readonly timeoutMs?: number
-  /** Ends the wait; the call rejects with AbortedError. */
+  /** Ends the wait for rights or for other servers; the call rejects with AbortedError. */
   readonly signal?: AbortSignal
   /** Performs a dry run, which takes nothing and reports what would happen. Default false. */
   readonly simulate?: boolean
@@ -41,9 +46,9 @@ export interface WithdrawOptions extends ByOption, ScopeOption {
 
 /** Options of the calls that borrow rights before they write: `take`, `borrowingBatch` and `drain`. */
 export interface BorrowOptions extends OperationOptions {
-  /** How long to wait for rights from other servers, in milliseconds. The default is 5,000. */
+  /** How long to wait for rights from other servers and for the disk, in milliseconds. The default is 5,000. */
   readonly timeoutMs?: number
-  /** Ends the wait. */
+  /** Ends the wait for rights. */
   readonly signal?: AbortSignal
 }
 
@@ -82,9 +87,7 @@ export function checkWithdrawOptions(options: WithdrawOptions) {
   requireKnownOptions('withdraw', options, WITHDRAW_OPTIONS)
   checkCaller(options)
   const { level, timeoutMs = DEFAULT_TIMEOUT_MS, signal, simulate = false, operationId, by, scope } = options
-  const { mode = level === 'STRONG' ? 'backed' : 'optimistic' } = options
-  if (mode !== 'optimistic' && mode !== 'backed')
-    throw new InvalidArgumentError(`withdraw: no mode ${String(mode)}`)
+  const mode = checkMode('withdraw', options)
   if (level !== undefined && !CONSISTENCY_LEVELS.includes(level))
     throw new InvalidArgumentError(`withdraw: no consistency level ${String(level)}`)
   if (level === 'STRONG' && mode !== 'backed')
@@ -94,7 +97,23 @@ export function checkWithdrawOptions(options: WithdrawOptions) {
   return { mode, level, timeoutMs, signal, simulate, operationId, by, scope }
 }
 
+function checkMode(call: string, { mode = 'backed' }: ModeOption): 'optimistic' | 'backed' {
+  if (mode === 'optimistic' || mode === 'backed') return mode
+  throw new InvalidArgumentError(`${call}: no mode ${String(mode)}`)
+}
+
 const OPERATION_OPTIONS: OptionNames<OperationOptions> = { operationId: true, by: true, scope: true }
+const WITHDRAW_NOW_OPTIONS: OptionNames<WithdrawNowOptions> = { ...OPERATION_OPTIONS, mode: true }
+
+/** Separates the mode from the options of the write, which are undefined if there are none. @throws InvalidArgumentError */
+export function checkWithdrawNowOptions(options: WithdrawNowOptions = {}) {
+  requireKnownOptions('withdrawNow', options, WITHDRAW_NOW_OPTIONS)
+  checkCaller(options)
+  const { by, operationId, scope } = options
+  const isPlain = by === undefined && operationId === undefined && scope === undefined
+  const operation = isPlain ? undefined : ({ by, operationId, scope } as OperationOptions)
+  return { mode: checkMode('withdrawNow', options), operation }
+}
 
 /** @throws InvalidArgumentError */
 export function checkOperationOptions(call: string, options: OperationOptions): void {

@@ -14,6 +14,7 @@ import { eitherSignal, onAbort } from '../../base/util/abort.js'
 import type { GuardedContainer, Move } from '../../items/containers/guarded-container.js'
 import type { Tally } from '../../items/containers/tally.js'
 import { type Amount, countOf } from '../../items/storage/amounts.js'
+import { whenSynced } from '../../items/storage/awaited-withdrawal.js'
 import type { WritesWanted } from '../../items/storage/batches.js'
 import type { ItemFilter } from '../../items/storage/item-filter.js'
 import type { ItemPage, ItemQuery } from '../../items/storage/item-listing.js'
@@ -23,7 +24,6 @@ import { Receipt } from '../../items/storage/receipt.js'
 import type { StorageTotals } from '../../items/storage/room.js'
 import type { Storage } from '../../items/storage/storage.js'
 import type { ItemQuantity } from '../../items/storage/storage-host.js'
-import { whenDurable } from '../../items/storage/when-durable.js'
 import { namedMachine } from '../../items/withdrawals/rationer.js'
 import {
   checkBorrowOptions,
@@ -392,9 +392,7 @@ export class SessionStorage {
       } finally {
         either?.release()
       }
-      return (
-        receipt && whenDurable(this.#parts, receipt, `the items have moved, so do not repeat the ${call}`)
-      )
+      return receipt && whenSynced(this.#parts, receipt, `The items have moved, so do not repeat the ${call}`)
     })
   }
 }

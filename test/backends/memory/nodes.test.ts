@@ -30,7 +30,7 @@ t.test('servers without any link deposit, borrow, settle and audit', async (t) =
     [100n, 100n, 100n],
   )
   t.equal(two.storage('vault').tryWithdraw(ITEM, 1), undefined, 'all rights are elsewhere')
-  const taken = await mesh.passUntil(two.storage('vault').withdraw(ITEM, 60))
+  const taken = await mesh.passUntil(two.storage('vault').withdraw(ITEM, 60, { mode: 'optimistic' }))
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
   const anchor = { storage: 'vault', world: 'overworld', position: { x: 1, y: 2, z: 3 } }
   const { id } = await mesh.passUntil(three.anchors.create(anchor))
@@ -109,7 +109,7 @@ t.test('a backend that is away is a partition, not an outage', async (t) => {
   t.equal(two.members.list().find(({ serverId }) => serverId === 'one')?.status, 'dead')
   one.storage('vault').deposit(ITEM, 5)
   t.ok(one.storage('vault').tryWithdraw(ITEM, 10), 'a backed withdrawal asks nobody')
-  const taken = await mesh.passUntil(two.storage('vault').withdraw(ITEM, 20))
+  const taken = await mesh.passUntil(two.storage('vault').withdraw(ITEM, 20, { mode: 'optimistic' }))
   const late = await mesh.start('late', { backend })
   late.storage('vault').deposit(ITEM, 1)
   await mesh.pass(5_000)
@@ -150,7 +150,9 @@ t.test('calls that break and messages that go astray delay things, and break non
     for (const node of nodes) node.storage('vault').deposit(ITEM, 3)
     expected += 6n
     if (round % 10 !== 9) continue
-    const taken = await mesh.passUntil(nodes[round % 20 === 9 ? 0 : 1]!.storage('vault').withdraw(ITEM, 20))
+    const taken = await mesh.passUntil(
+      nodes[round % 20 === 9 ? 0 : 1]!.storage('vault').withdraw(ITEM, 20, { mode: 'optimistic' }),
+    )
     expected -= (await mesh.passUntil(taken.settled)) === 'confirmed' ? 20n : 0n
   }
   backend.heal()

@@ -164,7 +164,7 @@ t.test('with both copies damaged, calls on that storage fail and the others go o
   t.throws(() => lost.fitting(restarted.item(ORE), 1), refusal, 'no container is emptied for such a deposit')
 
   peer.storage(vault(0)).deposit(ORE, 5)
-  peer.storage(vault(0)).withdrawNow(ORE, 50)
+  peer.storage(vault(0)).withdrawNow(ORE, 50, { mode: 'optimistic' })
   peer.storage(vault(1)).deposit(ORE, 5)
   await passUntil(mesh, () => restarted.storage(vault(1)).quantity(ORE) === 105n)
   t.throws(() => lost.quantity(ORE), refusal, 'cells from a peer do not make it look small')

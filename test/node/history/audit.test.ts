@@ -28,7 +28,9 @@ t.test('an audit shows where items went, and rights always sum up to the quantit
   }
   // Rights are lent to and fro while this goes on; those that are under way are nobody's, and count.
   const taken = Array.from({ length: 20 }, async (_, turn) => {
-    const withdrawal = await (turn % 2 === 0 ? a : b).storage('vault').withdraw(ITEM, 1)
+    const withdrawal = await (turn % 2 === 0 ? a : b)
+      .storage('vault')
+      .withdraw(ITEM, 1, { mode: 'optimistic' })
     for (const node of [a, b]) fits(await entryOf(node))
     await withdrawal.settled
     for (const node of [a, b]) fits(await entryOf(node))
@@ -39,7 +41,7 @@ t.test('an audit shows where items went, and rights always sum up to the quantit
   cutLinks(a, ['b'])
   await until(() => a.status().links === 0 && b.status().links === 0)
   const first = await a.storage('vault').withdraw(ITEM, 50)
-  const provisional = await b.storage('vault').withdraw(ITEM, 50)
+  const provisional = await b.storage('vault').withdraw(ITEM, 50, { mode: 'optimistic' })
   t.equal(provisional.kind, 'provisional')
   t.match(await entryOf(b), {
     storage: 'vault',

@@ -339,7 +339,16 @@ t.test('unsaved moves that cannot be undone have their lines after a crash', asy
   chunk.attached.detach()
   // Only a provisional withdrawal can take an insertion that is unsaved.
   const provisional = { by: 'player:steve', mode: 'optimistic' } as const
-  t.equal((await mesh.passUntil(node().storage('vault').withdraw(ORE, 30, provisional))).kind, 'provisional')
+  t.equal(
+    (
+      await mesh.passUntil(
+        node()
+          .storage('vault')
+          .withdraw(ORE, 30, { ...provisional, mode: 'optimistic' }),
+      )
+    ).kind,
+    'provisional',
+  )
   await mesh.pass(2_000)
   mesh.crash('a')
   await restart()

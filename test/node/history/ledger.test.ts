@@ -101,7 +101,7 @@ t.test('a provisional withdrawal is written down, and what becomes of it', async
   await until(() => a.status().links === 1 && b.status().links === 1)
   await a.storage('vault').deposit(ITEM, 10).reached('STRONG')
   await until(() => b.storage('vault').quantity(ITEM), { is: 10n })
-  const withdrawal = await b.storage('vault').withdraw(ITEM, 4, { by: 'player:steve' })
+  const withdrawal = await b.storage('vault').withdraw(ITEM, 4, { by: 'player:steve', mode: 'optimistic' })
   t.equal(withdrawal.kind, 'provisional')
   await withdrawal.settled
   const { id } = withdrawal

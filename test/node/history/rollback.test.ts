@@ -90,7 +90,7 @@ t.test('the net sums of all servers are reversed once, and the rollback can be u
   await mesh.passUntil(move(c, 'vault', 'hoard', 30, STEVE))
   await mesh.passUntil(move(c, 'bank', 'hoard', 20, STEVE))
   await mesh.passUntil(b.storage('bank').take(DIAMOND, 4, STEVE))
-  t.throws(() => a.storage('bank').withdrawNow(DIAMOND, 999, STEVE))
+  t.throws(() => a.storage('bank').withdrawNow(DIAMOND, 999, { ...STEVE, mode: 'optimistic' }))
 
   const planned = await draft(c, request)
   t.same(changesOf(planned), ['hoard -50', 'vault -130', 'bank 24'])
@@ -362,7 +362,7 @@ t.test(
     await mesh.pass(2_000)
     mesh.cut('c', 'a')
     mesh.cut('c', 'b')
-    const withdrawal = b.storage('vault').withdrawNow(DIAMOND, 10, STEVE)
+    const withdrawal = b.storage('vault').withdrawNow(DIAMOND, 10, { ...STEVE, mode: 'optimistic' })
     c.storage('vault').tryWithdraw(DIAMOND, 10, ALEX)
     await mesh.pass(10_000)
     t.match(await draft(a), { plans: { length: 0 }, skipped: [{ reason: 'withdrawal', change: 10n }] })
@@ -676,7 +676,7 @@ t.test('a large selection is rolled back in pieces, each of which can be undone'
   // These fill the first piece, and cancel out.
   for (const chest of CHESTS.slice(0, 100)) {
     a.storage(`a-${chest}`).deposit(DIAMOND, 1, STEVE)
-    a.storage(`a-${chest}`).withdrawNow(DIAMOND, 1, STEVE)
+    a.storage(`a-${chest}`).withdrawNow(DIAMOND, 1, { ...STEVE, mode: 'optimistic' })
   }
   await mintInChests()
   const sizes: number[] = []

@@ -198,7 +198,7 @@ t.test('an attributed withdrawal that a copy makes before its new incarnation is
   cpSync(data, `${data}-copy`, { recursive: true })
   const copy = await servers.start('b', { peers, dataDir: `${data}-copy` })
   const { replica } = copy.status()
-  const taken = copy.storage('vault').withdrawNow(DIAMOND, 15, { by: 'steve' })
+  const taken = copy.storage('vault').withdrawNow(DIAMOND, 15, { by: 'steve', mode: 'optimistic' })
   t.equal(taken.kind, 'provisional')
   t.equal(await taken.settled, 'confirmed')
   t.not(copy.status().replica, replica, 'it was made as the replica of the original')
@@ -211,7 +211,7 @@ t.test('a copy leaves an unnumbered withdrawal to its original until it takes ov
   await b.stop()
   await a.stop()
   const alone = await servers.start('b', { peers })
-  await alone.storage('vault').withdrawNow(DIAMOND, 4).durable
+  await alone.storage('vault').withdrawNow(DIAMOND, 4, { mode: 'optimistic' }).durable
   await alone.stop()
   cpSync(data, `${data}-copy`, { recursive: true })
 
@@ -350,7 +350,7 @@ t.test('the refusals of a copy name the remedy, and onlyCopy unlocks its items l
   await vault.deposit(DIAMOND, 1).reached('STRONG', PATIENT)
   const locked = { message: /13 are locked.*silo-mesh reclaim.*onlyCopy/ }
   await t.rejects(vault.withdraw(DIAMOND, 5, { mode: 'backed', timeoutMs: 0 }), locked)
-  t.throws(() => vault.withdrawNow(DIAMOND, 5), locked)
+  t.throws(() => vault.withdrawNow(DIAMOND, 5, { mode: 'optimistic' }), locked)
   t.throws(() => vault.batch([{ item: DIAMOND, withdraw: 5 }]), locked)
   await t.rejects(copy.checkpoints.reconcile(save, 'undo'), {
     code: 'CHECKPOINT_UNKNOWN',

@@ -62,7 +62,7 @@ t.test('the calls of a loading server wait for what they lack', async (t) => {
     Promise.all([
       vault(1).take(LAST, 64),
       vault(2).withdraw(LAST, 64, { mode: 'backed' }),
-      vault(3).withdraw(LAST, 64),
+      vault(3).withdraw(LAST, 64, { mode: 'optimistic' }),
       vault(4).borrowingBatch([{ item: LAST, withdraw: 60 }]),
       vault(5).drain(),
     ]),
@@ -94,7 +94,10 @@ t.test('when their time is up they say that the server is loading', async (t) =>
   const { amount, shortfall } = await vault.take(LAST, 64, atOnce)
   t.strictSame([amount, shortfall?.reason, shortfall?.loading], [0n, 'rights-unreachable', true])
   t.match(shortfall?.message, LOADING)
-  await t.rejects(vault.withdraw(LAST, 1, atOnce), { code: 'INSUFFICIENT_QUANTITY', message: LOADING })
+  await t.rejects(vault.withdraw(LAST, 1, { ...atOnce, mode: 'optimistic' }), {
+    code: 'INSUFFICIENT_QUANTITY',
+    message: LOADING,
+  })
   await t.rejects(vault.borrowingBatch([{ item: LAST, withdraw: 1 }], atOnce), { message: LOADING })
   t.match((await vault.drain(atOnce)).interruptedBy?.message, LOADING)
 

@@ -48,7 +48,7 @@ t.test('a provisional withdrawal uses up fresh deposits, and its debt caps later
   coreOf(lobby).durableState.committer.holdNumbering()
   const vault = lobby.storage('vault')
   vault.deposit('coal', 10)
-  t.equal(vault.withdrawNow('coal', 15).kind, 'provisional')
+  t.equal(vault.withdrawNow('coal', 15, { mode: 'optimistic' }).kind, 'provisional')
   vault.deposit('coal', 8)
   t.equal(vault.transaction().extract('coal', 8), 3n)
 })

@@ -43,7 +43,7 @@ t.test('servers that are gone for good are taken over with all that they had', a
     )
     t.equal(node.storage('vault').quantity(DIRT), 50n)
   }
-  const taken = await mesh.passUntil(b.storage('vault').withdraw(DIRT, 50))
+  const taken = await mesh.passUntil(b.storage('vault').withdraw(DIRT, 50, { mode: 'optimistic' }))
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
 })
 
@@ -133,7 +133,7 @@ t.test('rights that an unknown server had granted to a retired one are not lost'
   for (const member of ['a', 'b']) for (const other of ['c', 'd']) mesh.cut(member, other)
   d.storage('vault').deposit(DIRT, 30)
   await mesh.pass(3_000)
-  await mesh.passUntil(c.storage('vault').withdraw(DIRT, 20))
+  await mesh.passUntil(c.storage('vault').withdraw(DIRT, 20, { mode: 'optimistic' }))
   await mesh.pass(3_000)
   c.storage('vault').deposit(DIRT, 20)
   t.equal(d.storage('vault').tryWithdraw(DIRT, 11), undefined, 'it has granted 20')
@@ -390,8 +390,8 @@ t.test('a compensation that another server has taken over is acknowledged there'
   let id = ''
   const { a, b, finish } = await returnDuringRetirement(mesh, async (a, former) => {
     await mesh.passUntil(a.storage('vault').deposit(DIRT, 10).reached('STRONG'))
-    a.storage('vault').withdrawNow(DIRT, 10)
-    id = former.storage('vault').withdrawNow(DIRT, 10).id!
+    a.storage('vault').withdrawNow(DIRT, 10, { mode: 'optimistic' })
+    id = former.storage('vault').withdrawNow(DIRT, 10, { mode: 'optimistic' }).id!
   })
   await finish()
   t.same(b.withdrawals.compensations(), [])
@@ -436,8 +436,8 @@ t.test('a game server inherits what is still to be taken back from players', asy
     if (kind === 'handed over') await mesh.start('z', { keeper: true })
     await mesh.passUntil(Promise.all([gameless, game, lost].map((node) => node.ready)))
     await mesh.passUntil(game.storage('vault').deposit(DIRT, 10).reached('STRONG'))
-    game.storage('vault').withdrawNow(DIRT, 10)
-    const id = lost.storage('vault').withdrawNow(DIRT, 10).id!
+    game.storage('vault').withdrawNow(DIRT, 10, { mode: 'optimistic' })
+    const id = lost.storage('vault').withdrawNow(DIRT, 10, { mode: 'optimistic' }).id!
     await mesh.pass(30_000)
     const compensated = (node: MeshNode) =>
       node.withdrawals.compensations().map((withdrawal) => withdrawal.id)

@@ -262,7 +262,7 @@ t.test('a withdrawal before the save that is compensated after it does not retur
   )
   for (const other of ['a', 'c']) mesh.cut('b', other)
   a.storage('bank').tryWithdraw(GOLD, 10)
-  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope })
+  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope, mode: 'optimistic' })
   bag[GOLD]! += 10
   await mesh.pass(61_000)
   await mesh.passUntil(session.save())
@@ -354,7 +354,7 @@ t.test('a compensation that follows the logout is refused until a login, and the
   const { items: bag, session } = await logIn(b, {}, patient)
   for (const other of ['a', 'c']) mesh.cut('b', other)
   a.storage('bank').tryWithdraw(GOLD, 10)
-  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope })
+  b.storage('bank').withdrawNow(GOLD, 10, { scope: session.scope, mode: 'optimistic' })
   bag[GOLD]! += 10
   delete bag['a:gem']
   await mesh.passUntil(session.close())

@@ -31,7 +31,7 @@ async function moved(t: Test, keepers: string[]) {
   delete items[GOLD]
   await mesh.passUntil(session.close())
   const { mark } = node.checkpoints.begin(scope)
-  await mesh.passUntil(node.storage('bank').withdraw(GOLD, 30, { scope }))
+  await mesh.passUntil(node.storage('bank').withdraw(GOLD, 30, { scope, mode: 'optimistic' }))
   await mesh.pass(3_000)
   t.equal(c.storage('bank').quantity(GOLD), 0n)
   const undo = async (on: MeshNode) => {

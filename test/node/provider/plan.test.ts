@@ -130,7 +130,9 @@ t.test('a ConflictResolver decides two optimistic withdrawals, and the loser is 
   ]
   await mesh.pass(10_000)
   await mesh.passUntil(nodes[2]!.storage('vault').deposit('gold', 60).reached('STRONG'))
-  const withdrawals = nodes.slice(0, 2).map((node) => node.storage('vault').withdrawNow('gold', 50))
+  const withdrawals = nodes
+    .slice(0, 2)
+    .map((node) => node.storage('vault').withdrawNow('gold', 50, { mode: 'optimistic' }))
   const outcomes = await mesh.passUntil(Promise.all(withdrawals.map(({ settled }) => settled)))
   t.same(outcomes.sort(), ['compensated', 'confirmed'])
   await until(() => nodes.every((node) => node.storage('vault').quantity('gold') === 10n), { mesh })

@@ -114,7 +114,7 @@ t.test('withdrawals at a level', async (t) => {
   const strong = await b.storage('vault').withdraw(ITEM, 30, { level: 'STRONG' })
   t.equal(strong.kind, 'backed', 'the rights were borrowed first')
   t.equal(await c.storage('vault').read(ITEM, { level: 'QUORUM' }), 70n)
-  const local = await b.storage('vault').withdraw(ITEM, 1, { level: 'LOCAL' })
+  const local = await b.storage('vault').withdraw(ITEM, 1, { level: 'LOCAL', mode: 'optimistic' })
   t.equal(local.state, 'durable')
   t.equal(await c.storage('vault').read(ITEM, { level: 'STRONG' }), 69n)
   t.ok((await b.storage('vault').withdraw(ITEM, 1, { level: 'STRONG', simulate: true })).isSimulated)
@@ -129,7 +129,7 @@ t.test('withdrawals at a level', async (t) => {
   const once = { operationId: 'trade-1', timeoutMs: 50 } as const
   const error = await c
     .storage('vault')
-    .withdraw(ITEM, 2, { ...once, level: 'QUORUM' })
+    .withdraw(ITEM, 2, { ...once, level: 'QUORUM', mode: 'optimistic' })
     .catch((thrown: unknown) => thrown)
   t.ok(error instanceof LevelNotReachedError)
   t.match(error, { reached: 1, needed: 2, indeterminate: true })
@@ -141,7 +141,9 @@ t.test('withdrawals at a level', async (t) => {
   t.equal(c.storage('vault').quantity(ITEM), 67n, 'nothing was taken')
   await t.rejects(c.storage('vault').withdraw(ITEM, 2, { ...once, level: 'STRONG' }), ConflictError)
   cutLinks(c, [])
-  const again = await c.storage('vault').withdraw(ITEM, 2, { ...once, level: 'QUORUM', timeoutMs: 5_000 })
+  const again = await c
+    .storage('vault')
+    .withdraw(ITEM, 2, { ...once, level: 'QUORUM', timeoutMs: 5_000, mode: 'optimistic' })
   t.equal(await again.settled, 'confirmed')
   t.equal(await a.storage('vault').read(ITEM, { level: 'STRONG' }), 67n, 'once')
 })

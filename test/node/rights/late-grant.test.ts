@@ -233,7 +233,7 @@ t.test('an open withdrawal that a retirement has overlooked goes with its server
   const entry = shared.table.findNamespace(CellKind.counter, 'vault')!.entries.get(DIRT)!
   const open = () => settlements.of(shared).undecided(entry).length
   for (const server of ['lost', 'stranger']) mesh.cut('keeper', server)
-  void lost.storage('vault').withdraw(DIRT, 4)
+  void lost.storage('vault').withdraw(DIRT, 4, { mode: 'optimistic' })
   await until(open, { is: 1, mesh })
   await mesh.lose('lost', keeper)
   catchUp()

@@ -11,7 +11,7 @@ t.test('the resolver decides a conflict after a split, whichever server borrows 
     holder!.storage('vault').deposit('stone', 10)
     await mesh.pass(4_000)
     for (const pair of ['ab', 'ac', 'bc']) mesh.cut(pair[0]!, pair[1]!)
-    const taken = takers.map((node) => node.storage('vault').withdrawNow('stone', 10))
+    const taken = takers.map((node) => node.storage('vault').withdrawNow('stone', 10, { mode: 'optimistic' }))
     await mesh.pass(3_000)
     mesh.heal()
     const outcomes = await mesh.passUntil(Promise.all(taken.map(({ settled }) => settled)))

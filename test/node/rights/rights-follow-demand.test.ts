@@ -283,8 +283,13 @@ t.test('once some servers have run short of a plentiful item, the others fetch i
   vaults[0]!.deposit('stone', 100_000)
   vaults[0]!.deposit('diamond', 100)
   await mesh.pass(1_000)
-  for (const vault of vaults.slice(1, 4)) for (const item of ['stone', 'diamond']) vault.withdrawNow(item, 10)
+  for (const vault of vaults.slice(1, 4))
+    for (const item of ['stone', 'diamond']) vault.withdrawNow(item, 10, { mode: 'optimistic' })
   await mesh.pass(1_000)
   t.equal(vaults[5]!.withdrawNow('stone', 40).kind, 'backed', 'also for more than anybody has taken so far')
-  t.equal(vaults[5]!.withdrawNow('diamond', 10).kind, 'provisional', 'a scarce item stays where it is')
+  t.equal(
+    vaults[5]!.withdrawNow('diamond', 10, { mode: 'optimistic' }).kind,
+    'provisional',
+    'a scarce item stays where it is',
+  )
 })

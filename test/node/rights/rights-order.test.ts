@@ -103,7 +103,7 @@ t.test('a full hopper keeps no reserve from a server that only withdraws', async
   await using mesh = new TestMesh()
   const [a, b] = await vaults(mesh, 40)
   await everyTick(mesh, 600, () => blockedHopper(b))
-  a.withdrawNow(COAL, 4)
+  a.withdrawNow(COAL, 4, { mode: 'optimistic' })
   await everyTick(mesh, 10, () => blockedHopper(b))
   t.equal(a.withdrawNow(COAL, 2).kind, 'backed')
 })

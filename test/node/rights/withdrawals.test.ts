@@ -42,9 +42,12 @@ t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', as
   t.equal(vaultOf(a).tryWithdraw(DIAMOND, 10)!.kind, 'backed')
   await until(() => vaultOf(b).quantity(DIAMOND), { is: 90n })
 
-  t.equal((await vaultOf(b).withdraw(DIAMOND, 20, { simulate: true })).kind, 'provisional')
+  t.equal(
+    (await vaultOf(b).withdraw(DIAMOND, 20, { simulate: true, mode: 'optimistic' })).kind,
+    'provisional',
+  )
   t.equal(vaultOf(b).quantity(DIAMOND), 90n, 'a simulation changes nothing')
-  const provisional = await vaultOf(b).withdraw(DIAMOND, 20)
+  const provisional = await vaultOf(b).withdraw(DIAMOND, 20, { mode: 'optimistic' })
   t.equal(provisional.kind, 'provisional')
   t.equal(vaultOf(b).quantity(DIAMOND), 70n, 'it succeeded at once')
   t.equal(await provisional.settled, 'confirmed')
@@ -53,7 +56,7 @@ t.test('a withdrawal is backed where the deposit was, and borrows elsewhere', as
   t.equal(backed.kind, 'backed')
   t.equal(backed.id, undefined)
   await until(() => vaultOf(a).quantity(DIAMOND) === 40n && converged(a, b))
-  await t.rejects(vaultOf(b).withdraw(DIAMOND, 41), InsufficientQuantityError)
+  await t.rejects(vaultOf(b).withdraw(DIAMOND, 41, { mode: 'optimistic' }), InsufficientQuantityError)
   await t.rejects(vaultOf(b).withdraw(DIAMOND, 1, { mood: 'x' } as object), { code: 'INVALID_ARGUMENT' })
 })
 
@@ -79,7 +82,7 @@ t.test(
     })
     const told: string[] = []
     b.on('compensated', ({ id }) => told.push(id))
-    const provisional = await vaultOf(b).withdraw(DIAMOND, 10)
+    const provisional = await vaultOf(b).withdraw(DIAMOND, 10, { mode: 'optimistic' })
     t.equal(provisional.kind, 'provisional')
     t.equal(vaultOf(b).quantity(DIAMOND), 0n)
     cutLinks(a, [])
@@ -114,7 +117,7 @@ t.test('many servers withdraw one item at once: nothing is taken twice', async (
     nodes.flatMap((node) =>
       Array.from({ length: 60 }, async () => {
         try {
-          const withdrawal = await vaultOf(node).withdraw(DIAMOND, 2)
+          const withdrawal = await vaultOf(node).withdraw(DIAMOND, 2, { mode: 'optimistic' })
           return (await withdrawal.settled) === 'compensated' ? 0n : 2n
         } catch (error) {
           if (error instanceof InsufficientQuantityError) return 0n
@@ -154,8 +157,8 @@ t.test('a provisional withdrawal is recalled by its operation id, with its outco
   const mesh = new LoopbackMesh(t)
   const [a, b] = await three(mesh)
   await vaultOf(a).deposit(DIAMOND, 10).reached('STRONG')
-  const once = await vaultOf(b).withdraw(DIAMOND, 4, { operationId: 'op-3' })
-  const twice = await vaultOf(b).withdraw(DIAMOND, 4, { operationId: 'op-3' })
+  const once = await vaultOf(b).withdraw(DIAMOND, 4, { operationId: 'op-3', mode: 'optimistic' })
+  const twice = await vaultOf(b).withdraw(DIAMOND, 4, { operationId: 'op-3', mode: 'optimistic' })
   t.equal(once.kind, 'provisional')
   t.equal(twice.id, once.id)
   t.same(await Promise.all([once.settled, twice.settled]), ['confirmed', 'confirmed'])
@@ -193,14 +196,17 @@ t.test('a batch happens whole or not at all, also across storages', async (t) =>
   }
 })
 
-t.test("with durability 'sync' an awaited withdrawal is on disk, with 'group' it is just made", async (t) => {
+t.test('an awaited withdrawal is on disk with either durability', async (t) => {
   const mesh = new LoopbackMesh(t)
   for (const durability of ['sync', 'group'] as const) {
     const vault = vaultOf(await mesh.start(durability, { durability }))
     await vault.deposit(DIAMOND, 10).durable
-    const state = durability === 'sync' ? 'durable' : 'pending'
-    t.equal((await vault.withdraw(DIAMOND, 1)).state, state, `${durability}: optimistic`)
-    t.equal((await vault.withdraw(DIAMOND, 1, { mode: 'backed' })).state, state, `${durability}: backed`)
+    t.equal(
+      (await vault.withdraw(DIAMOND, 1, { mode: 'optimistic' })).state,
+      'durable',
+      `${durability}: optimistic`,
+    )
+    t.equal((await vault.withdraw(DIAMOND, 1)).state, 'durable', `${durability}: backed`)
     t.equal(
       vault.tryWithdraw(DIAMOND, 1)?.state,
       'pending',
@@ -262,8 +268,11 @@ t.test(
       code: 'INSUFFICIENT_RIGHTS',
       ownRights: 0n,
     })
-    t.equal((await vaultOf(a).withdraw(DIAMOND, 1, { simulate: true })).kind, 'provisional')
-    const taken = await vaultOf(a).withdraw(DIAMOND, 4)
+    t.equal(
+      (await vaultOf(a).withdraw(DIAMOND, 1, { simulate: true, mode: 'optimistic' })).kind,
+      'provisional',
+    )
+    const taken = await vaultOf(a).withdraw(DIAMOND, 4, { mode: 'optimistic' })
     t.equal(taken.kind, 'provisional')
     await taken.durable
     await b.stop()
@@ -281,7 +290,7 @@ t.test('a new listener gets the compensations that nobody has acknowledged', asy
   cutLinks(a, ['b', 'c'])
   await until(() => b.members.list().find(({ serverId }) => serverId === 'a')!.linked === false)
   vaultOf(a).tryWithdraw(DIAMOND, 10)
-  const lost = await vaultOf(b).withdraw(DIAMOND, 10)
+  const lost = await vaultOf(b).withdraw(DIAMOND, 10, { mode: 'optimistic' })
   cutLinks(a, [])
   t.equal(await lost.settled, 'compensated')
   const told: string[] = []

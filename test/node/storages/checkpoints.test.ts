@@ -25,7 +25,7 @@ class Game {
 
   take(amount: number): void {
     this.chests += BigInt(amount)
-    vaultOf(this.node).withdrawNow(DIAMOND, amount, { scope: WORLD, by: 'hopper:2,64,1' })
+    vaultOf(this.node).withdrawNow(DIAMOND, amount, { scope: WORLD, by: 'hopper:2,64,1', mode: 'optimistic' })
   }
 
   capture() {
@@ -143,7 +143,7 @@ t.test('what somebody else has taken out is listed, and nothing falls below zero
     vault.deposit(DIAMOND, 10, { scope: STEVE, by: 'player:steve' })
     vault.deposit(EMERALD, 5, { scope: STEVE })
   })
-  const taken = await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 4))
+  const taken = await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 4, { mode: 'optimistic' }))
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
   const { operations, remaining } = await undo(mesh, node, mark)
   t.same(
@@ -170,7 +170,7 @@ t.test('rights that another server holds come back for the undo', async (t) => {
   const b = await mesh.start('b')
   await mesh.pass(5_000)
   const { mark, node } = await crashAfter(mesh, a, (vault) => vault.deposit(DIAMOND, 100, { scope: STEVE }))
-  const taken = await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 60))
+  const taken = await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 60, { mode: 'optimistic' }))
   await mesh.passUntil(taken.settled)
   vaultOf(b).deposit(DIAMOND, 60)
   await mesh.pass(1_000)
@@ -208,7 +208,9 @@ t.test('rights that a retired server held come back for the undo once it is fold
   const c = await mesh.start('c')
   await mesh.pass(5_000)
   const { mark, node } = await crashAfter(mesh, a, (vault) => vault.deposit(DIAMOND, 100, { scope: STEVE }))
-  await mesh.passUntil((await mesh.passUntil(vaultOf(c).withdraw(DIAMOND, 60))).settled)
+  await mesh.passUntil(
+    (await mesh.passUntil(vaultOf(c).withdraw(DIAMOND, 60, { mode: 'optimistic' }))).settled,
+  )
   vaultOf(c).deposit(DIAMOND, 60)
   await mesh.pass(1_000)
   mesh.crash('c')
@@ -243,7 +245,9 @@ t.test('a batch is undone whole or not at all', async (t) => {
       { scope: STEVE },
     )
   })
-  await mesh.passUntil((await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 1))).settled)
+  await mesh.passUntil(
+    (await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 1, { mode: 'optimistic' }))).settled,
+  )
   const { operations, remaining } = await undo(mesh, node, mark)
   t.same(
     operations.map(({ outcome }) => outcome),
@@ -326,7 +330,7 @@ t.test('a provisional withdrawal that was compensated needs no undo', async (t) 
   const { durable, mark } = a.checkpoints.begin(STEVE)
   await mesh.passUntil(durable)
   mesh.cut('a', 'b')
-  const taken = vaultOf(a).withdrawNow(DIAMOND, 10, { scope: STEVE })
+  const taken = vaultOf(a).withdrawNow(DIAMOND, 10, { scope: STEVE, mode: 'optimistic' })
   t.equal(taken.kind, 'provisional')
   await mesh.passUntil(vaultOf(b).withdraw(DIAMOND, 10))
   await mesh.pass(30_000)

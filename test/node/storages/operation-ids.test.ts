@@ -145,7 +145,7 @@ t.test('a compensated withdrawal that a save forgets frees its id, and only once
   const load = await save(a)
   isolateA()
   t.ok(vaultOf(b).tryWithdraw(DIAMOND, 10))
-  const withdraw = () => vaultOf(a).withdrawNow(DIAMOND, 10, { ...ORDER, scope: STEVE })
+  const withdraw = () => vaultOf(a).withdrawNow(DIAMOND, 10, { ...ORDER, scope: STEVE, mode: 'optimistic' })
   const first = withdraw()
   mesh.heal()
   t.equal(await mesh.passUntil(first.settled), 'compensated')
@@ -186,7 +186,7 @@ for (const crash of ['before the rename', 'after its end', 'never'] as const) {
     vaultOf(a).deposit('grass', 30)
     await mesh.passUntil(
       vaultOf(a)
-        .withdraw('grass', 24, { scope: STEVE })
+        .withdraw('grass', 24, { scope: STEVE, mode: 'optimistic' })
         .then(({ durable }) => durable),
     )
     await restartIf('after its end')

@@ -76,7 +76,10 @@ const IDS = [
   ['deposit', (vault: Storage) => vault.deposit(DIAMOND, 10, { operationId: 'deposit-1' })],
   ['withdraw', (vault: Storage) => vault.withdraw(DIAMOND, 2, { operationId: 'withdraw-1' })],
   ['tryWithdraw', (vault: Storage) => vault.tryWithdraw(DIAMOND, 1, { operationId: 'try-1' })],
-  ['withdrawNow', (vault: Storage) => vault.withdrawNow(DIAMOND, 1, { operationId: 'now-1' })],
+  [
+    'withdrawNow',
+    (vault: Storage) => vault.withdrawNow(DIAMOND, 1, { operationId: 'now-1', mode: 'optimistic' }),
+  ],
   [
     'a move to another storage',
     (vault: Storage) =>
@@ -179,17 +182,17 @@ t.test('one id is one withdrawal, in whatever way it is asked for', async (t) =>
   const once = { ...named, mode: 'backed', timeoutMs: 60_000 } as const
   const waiting = vaultOf(b).withdraw(DIAMOND, 4, once)
   const underWay = { code: 'CONFLICT', message: /op-1 is still under way/ }
-  t.throws(() => vaultOf(b).withdrawNow(DIAMOND, 4, named), underWay)
+  t.throws(() => vaultOf(b).withdrawNow(DIAMOND, 4, { ...named, mode: 'optimistic' }), underWay)
   t.throws(() => vaultOf(b).tryWithdraw(DIAMOND, 4, named), underWay)
   t.throws(() => vaultOf(b).deposit(DIAMOND, 4, named), underWay)
   t.throws(() => vaultOf(b).batch([{ item: DIAMOND, deposit: 4 }], named), underWay)
-  await t.rejects(vaultOf(b).withdraw(DIAMOND, 4, named), underWay)
+  await t.rejects(vaultOf(b).withdraw(DIAMOND, 4, { ...named, mode: 'optimistic' }), underWay)
   await t.rejects(vaultOf(b).withdraw(DIAMOND, 4, once), underWay)
   cutLinks(b, [])
   t.equal((await waiting).kind, 'backed')
   t.equal(vaultOf(b).withdrawNow(DIAMOND, 4, named).kind, 'backed')
   t.equal(vaultOf(b).tryWithdraw(DIAMOND, 4, named)?.kind, 'backed')
-  t.equal((await vaultOf(b).withdraw(DIAMOND, 4, named)).kind, 'backed')
+  t.equal((await vaultOf(b).withdraw(DIAMOND, 4, { ...named, mode: 'optimistic' })).kind, 'backed')
   t.throws(() => vaultOf(b).tryWithdraw(DIAMOND, 3, named), { code: 'CONFLICT' })
   t.equal(vaultOf(b).quantity(DIAMOND), 6n, 'taken once')
 })
@@ -197,10 +200,10 @@ t.test('one id is one withdrawal, in whatever way it is asked for', async (t) =>
 t.test('a provisional withdrawal is returned again in its present state', async (t) => {
   const b = await cutOff(t)
   const named = { operationId: 'op-1' }
-  const first = vaultOf(b).withdrawNow(DIAMOND, 4, named)
+  const first = vaultOf(b).withdrawNow(DIAMOND, 4, { ...named, mode: 'optimistic' })
   t.equal(first.kind, 'provisional')
   for (const again of [
-    vaultOf(b).withdrawNow(DIAMOND, 4, named),
+    vaultOf(b).withdrawNow(DIAMOND, 4, { ...named, mode: 'optimistic' }),
     vaultOf(b).tryWithdraw(DIAMOND, 4, named)!,
     await vaultOf(b).withdraw(DIAMOND, 4, { ...named, mode: 'backed' }),
   ]) {
@@ -209,7 +212,7 @@ t.test('a provisional withdrawal is returned again in its present state', async 
   }
   t.equal(vaultOf(b).quantity(DIAMOND), 6n)
   cutLinks(b, [])
-  t.equal(await vaultOf(b).withdrawNow(DIAMOND, 4, named).settled, 'confirmed')
+  t.equal(await vaultOf(b).withdrawNow(DIAMOND, 4, { ...named, mode: 'optimistic' }).settled, 'confirmed')
 })
 
 t.test('an operation that is refused leaves nothing behind under its id', async (t) => {
@@ -220,9 +223,11 @@ t.test('an operation that is refused leaves nothing behind under its id', async 
     for (let attempt = 0; attempt < 20; attempt++) {
       const named = { operationId: `op-${attempt}` }
       t.equal(vault.tryWithdraw(DIAMOND, 5, named), undefined)
-      t.throws(() => vault.withdrawNow(DIAMOND, 5, named), { code: 'INSUFFICIENT_QUANTITY' })
+      t.throws(() => vault.withdrawNow(DIAMOND, 5, { ...named, mode: 'optimistic' }), {
+        code: 'INSUFFICIENT_QUANTITY',
+      })
       t.throws(() => vault.batch([{ item: DIAMOND, withdraw: 5 }], named), { code: 'INSUFFICIENT_RIGHTS' })
-      vault.withdraw(DIAMOND, 5, named).catch(() => undefined)
+      vault.withdraw(DIAMOND, 5, { ...named, mode: 'optimistic' }).catch(() => undefined)
     }
   })
   t.equal(server.keptIds(), 0)

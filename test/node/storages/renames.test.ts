@@ -54,14 +54,14 @@ t.test('a server that was away brings what it holds, and settles its withdrawals
   await until(() => vaultOf(b).quantity('grass') === 30n && vaultOf(c).quantity('grass') === 30n, { mesh })
   for (const other of ['a', 'b']) mesh.cut('c', other)
   await until(() => c.members.list().every(({ linked, self }) => self || !linked), { mesh })
-  const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25))
+  const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25, { mode: 'optimistic' }))
   t.equal(away.kind, 'provisional')
 
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   await until(() => vaultOf(b).quantity('short_grass'), { is: 30n, mesh })
-  const taken = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 4))
+  const taken = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 4, { mode: 'optimistic' }))
   t.equal(await mesh.passUntil(taken.settled), 'confirmed', 'with rights of the server that is there')
-  const early = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 1))
+  const early = await mesh.passUntil(vaultOf(b).withdraw('short_grass', 1, { mode: 'optimistic' }))
   t.equal(await mesh.passUntil(early.settled), 'confirmed')
 
   mesh.heal()
@@ -96,7 +96,7 @@ t.test('a withdrawal that is taken back has the new id', async (t) => {
   await until(() => [a, b, c].every((node) => vaultOf(node).quantity('grass') === 30n), { mesh })
   for (const other of ['a', 'b']) mesh.cut('c', other)
   await until(() => c.members.list().every(({ linked, self }) => self || !linked), { mesh })
-  const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25))
+  const away = await mesh.passUntil(vaultOf(c).withdraw('grass', 25, { mode: 'optimistic' }))
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
   t.equal(vaultOf(a).tryWithdraw('short_grass', 10)?.kind, 'backed')
   mesh.heal()
@@ -111,7 +111,7 @@ t.test('items of a server that is away can be taken out under the new id', async
   await until(() => vaultOf(a).quantity('grass') === 20n && vaultOf(b).quantity('grass') === 20n, { mesh })
   mesh.crash('c')
   await mesh.passUntil(a.renames.create('grass', 'short_grass'))
-  const taken = await mesh.passUntil(vaultOf(a).withdraw('short_grass', 15))
+  const taken = await mesh.passUntil(vaultOf(a).withdraw('short_grass', 15, { mode: 'optimistic' }))
   t.equal(taken.kind, 'provisional')
   let outcome: string | undefined
   void taken.settled.then((settled) => {

@@ -128,7 +128,7 @@ t.test('rights that reach a server after it has dropped their world come back', 
   chest(a).deposit(DIRT, 1)
   await mesh.pass(1_000)
   t.equal(chest(a).tryWithdraw(DIRT, 11), undefined)
-  const taken = await mesh.passUntil(chest(a).withdraw(DIRT, 11))
+  const taken = await mesh.passUntil(chest(a).withdraw(DIRT, 11, { mode: 'optimistic' }))
   t.equal(taken.kind, 'provisional')
   t.equal(await mesh.passUntil(taken.settled), 'confirmed')
   t.same(b.worlds.list(), [])
@@ -146,7 +146,7 @@ t.test(
     await mesh.passUntil(b.worlds.drop('nether'))
     const { own, table } = partition(a)!
     own.grant(table.entry(table.namespace(CellKind.counter, 'chest'), DIRT), inspect(b).replica, 10)
-    const taken = await mesh.passUntil(chest(a).withdraw(DIRT, 10))
+    const taken = await mesh.passUntil(chest(a).withdraw(DIRT, 10, { mode: 'optimistic' }))
     await until(() => partition(b), { mesh, stepMs: 1 })
     await mesh.pass(20)
     mesh.crash('b')

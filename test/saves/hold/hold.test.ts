@@ -186,7 +186,7 @@ t.test('moves since a checkpoint and provisional withdrawals outside sessions ar
   t.match(await world.gaps(), [{ kind: 'unsaved', server: 'game', detail: /checkpoints of world:farm/ }])
   save()
   t.same(await world.gaps(), [])
-  hub.storage('vault').withdrawNow(GEM, 10)
+  hub.storage('vault').withdrawNow(GEM, 10, { mode: 'optimistic' })
   game.storage('vault').tryWithdraw(GEM, 10)
   await mesh.pass(1_000)
   t.match(await world.gaps(), [{ kind: 'unreconciled', server: 'hub', detail: /provisional/ }])
@@ -320,7 +320,7 @@ t.test('synchronous writes outside sessions are named, unless their server opts 
     () => vault.deposit(GEM, 1),
     () => vault.insert(GEM, 1),
     () => vault.tryWithdraw(GEM, 1),
-    () => vault.withdrawNow(GEM, 1),
+    () => vault.withdrawNow(GEM, 1, { mode: 'optimistic' }),
     () => vault.batch([{ item: GEM, deposit: 1 }]),
   ]
   for (const write of writes) t.throws(write, { code: 'OVERLOADED' })

@@ -168,7 +168,10 @@ t.test(
     const { banked, logIn, mesh, mule, near, town, until, zone } = await guild(t)
     for (const party of [mule, near]) cheat(party, 10)
     await mesh.pass(300)
-    t.equal(await until(town.node.storage('guild').withdrawNow(COIN, 10).settled), 'confirmed')
+    t.equal(
+      await until(town.node.storage('guild').withdrawNow(COIN, 10, { mode: 'optimistic' }).settled),
+      'confirmed',
+    )
     t.same((await logIn(zone, 'mule')).session.debts, [])
     t.match((await logIn(zone, 'near')).session.debts, [{ amount: -10n }])
     t.equal(banked(), 0n)

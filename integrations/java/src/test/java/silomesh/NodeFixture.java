@@ -81,7 +81,7 @@ abstract class NodeFixture {
 
     /** Only a provisional withdrawal gets an unsaved insertion. */
     static CompletableFuture<?> withdrawProvisionally(SiloMeshClient client, String storage, Item item, long amount) {
-        return client.call("withdraw", Map.of("storage", storage, "item", item, "amount", amount));
+        return client.call("withdraw", Map.of("storage", storage, "item", item, "amount", amount, "mode", "optimistic"));
     }
 
     String codeOf(CompletableFuture<?> future) throws Exception {
