@@ -31,8 +31,7 @@ async function setBalance(node: MeshNode, player: string, units: bigint): Promis
     const storage = node.storage(`purse/${player}`)
     const difference = units - (await storage.read('shop:coins', { level: 'QUORUM' }))
     if (difference > 0n) await storage.deposit('shop:coins', difference).reached('QUORUM')
-    if (difference < 0n)
-      await storage.withdraw('shop:coins', -difference, { level: 'STRONG' })
+    if (difference < 0n) await storage.withdraw('shop:coins', -difference, { level: 'STRONG' })
     return difference
   })
 }

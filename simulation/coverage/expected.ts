@@ -422,6 +422,8 @@ export const EXPECTED = {
     W22: 'must occur',
     W25: 'must occur',
     W26: 'must occur',
+    W27: 'must occur',
+    W28: 'must occur',
     X1: 'must occur',
     X2: 'must occur',
     X3: 'must occur',

@@ -1,4 +1,5 @@
 import { ageingMutants } from './ageing.js'
+import { awaitedWithdrawalMutants } from './awaited-withdrawals.js'
 import { backendMutants } from './backends.js'
 import { backupMutants } from './backups.js'
 import { beatMutants } from './beats.js'
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...olderCopyMutants,
   ...leaseMutants,
   ...withdrawalMutants,
+  ...awaitedWithdrawalMutants,
   ...loneServerMutants,
   ...foldMutants,
   ...retirementMutants,

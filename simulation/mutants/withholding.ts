@@ -1,5 +1,6 @@
 import { CheckpointLog } from '../../src/durable/checkpoints/checkpoint-log.js'
 import { UnsavedInsertions } from '../../src/durable/checkpoints/unsaved-insertions.js'
+import { Debts } from '../../src/items/withdrawals/core/debts.js'
 import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
 import { WithheldRights } from '../../src/items/withdrawals/core/withheld-rights.js'
 import { SaveLoader } from '../../src/saves/handover/save-loader.js'
@@ -45,6 +46,32 @@ export const withholdingMutants: readonly Mutant[] = [
           return addQuantities(grantable.call(this, entry), this.withheld.from(entry))
         }
       }),
+  },
+  {
+    ...common,
+    invariant: 'W27',
+    name: 'an-unsaved-insertion-confirms-a-withdrawal',
+    apply: (run) => run.override(Debts.prototype, 'uncovered', () => Debts.prototype.of),
+  },
+  {
+    ...common,
+    invariant: 'W27',
+    name: 'an-unsaved-insertion-is-lent-for-a-debt',
+    apply: (run) =>
+      run.override(Settlement.prototype, 'borrowAsked', (borrowAsked) => {
+        return function (this: Settlement, from, ask, nowMs) {
+          if (ask.purpose === 'debt') this.withheld.from = () => 0
+          borrowAsked.call(this, from, ask, nowMs)
+          Reflect.deleteProperty(this.withheld, 'from')
+        }
+      }),
+  },
+  {
+    ...common,
+    invariant: 'W27',
+    alsoInvariants: ['U15'],
+    name: 'an-undo-leaves-what-offsets-a-withdrawal',
+    apply: (run) => run.override(Debts.prototype, 'undoable', () => Debts.prototype.spendable),
   },
   {
     ...common,

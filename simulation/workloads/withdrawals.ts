@@ -8,6 +8,7 @@ import type { LedgerEntry } from '../run/ledger.js'
 import type { Named } from '../run/named.js'
 import type { Place } from '../run/options.js'
 import { type Run, textOf } from '../run/run.js'
+import { judgeAwaited } from '../withdrawals/judge-awaited.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
@@ -67,6 +68,8 @@ export interface Wish {
   readonly draw: SeededRandom
   /** Number of times that new `entries` were recorded. */
   attempts: number
+  /** Whether an attempt has asked for the optimistic mode, so that a retry may return a provisional withdrawal. */
+  wasOptimistic: boolean
   /** Its entries in the harness's ledger, once it may have happened. A move has a second one for its other half. */
   entries: LedgerEntry[]
 }
@@ -116,8 +119,8 @@ function drawWish(run: Run, draw: SeededRandom, number: number): Wish | undefine
 }
 
 /** A wish whose lines in the server's ledger are known from now on. */
-export function wishOf(run: Run, asked: Omit<Wish, 'attempts' | 'entries'>): Wish {
-  const wish: Wish = { ...asked, attempts: 0, entries: [] }
+export function wishOf(run: Run, asked: Omit<Wish, 'attempts' | 'entries' | 'wasOptimistic'>): Wish {
+  const wish: Wish = { ...asked, attempts: 0, entries: [], wasOptimistic: false }
   run.named.set(wish.by, namedOf(wish))
   return wish
 }
@@ -179,6 +182,7 @@ function perform(run: Run, node: MeshNode, storage: Storage, wish: Wish, kind: K
   const { amount, by, operationId } = wish
   const item = wish.alias ?? wish.item
   const options = operationId === undefined ? { by } : { by, operationId }
+  wish.wasOptimistic ||= kind === 'now' || kind === 'optimistic'
   try {
     if (kind === 'deposit') done(run, node, wish, storage.deposit(item, amount, options))
     else if (kind === 'move') {
@@ -201,11 +205,19 @@ function withdraw(run: Run, node: MeshNode, storage: Storage, wish: Wish, kind: 
   const { amount, draw, server } = wish
   const item = wish.alias ?? wish.item
   const { generation } = server
-  const mode = kind === 'optimistic' ? { mode: kind } : { timeoutMs: draw.pick([0, 300, 1_000, 3_000]) }
+  const limit = { timeoutMs: draw.pick([0, 300, 1_000, 3_000]) }
+  const mode = kind === 'optimistic' ? { mode: kind } : {}
   // From here on it may happen, whatever becomes of this process.
   const isFirst = !mayHaveHappened(run, wish)
   const entries = entriesOf(run, wish)
-  const asked = storage.withdraw(item, amount, { ...options, ...mode })
+  const call = { name: nameOf(wish), amount, mayBeProvisional: () => wish.wasOptimistic, ...limit }
+  const asked = judgeAwaited(
+    run,
+    server,
+    node,
+    call,
+    storage.withdraw(item, amount, { ...options, ...mode, ...limit }),
+  )
   const answered = asked.then((receipt) => {
     if (server.generation === generation) done(run, node, wish, receipt)
   })

@@ -190,7 +190,10 @@ t.test('withdrawals: backed or provisional, parked, decided, acknowledged', asyn
   t.match(await json(withdraw(a, '9', '--mode', 'backed')), { kind: 'backed', quantity: '0' })
   const provisional = await json(withdraw(b, '4', '--mode', 'optimistic'))
   t.match(provisional, { kind: 'provisional', withdrawal_id: /-7/ })
-  t.match(await silo(withdraw(b, '5', '--mode', 'optimistic')), { exitCode: 0, stdout: /provisional .*compensation list/ })
+  t.match(await silo(withdraw(b, '5', '--mode', 'optimistic')), {
+    exitCode: 0,
+    stdout: /provisional .*compensation list/,
+  })
   cutLinks(one, [])
   await until(() => two.withdrawals.conflicts().length, { is: 2 })
   const id = String(provisional.withdrawal_id)

@@ -213,14 +213,12 @@ async function overdraw(world: Awaited<ReturnType<typeof twoServers>>): Promise<
   const steve = await login(game)
   mesh.cut('hub', 'game')
   hub.storage('vault').tryWithdraw(DIAMOND, 10)
-  game
-    .storage('vault')
-    .withdrawNow(DIAMOND, 10, {
-      scope: steve.session.scope,
-      by: 'steve',
-      operationId: 'click-1',
-      mode: 'optimistic',
-    })
+  game.storage('vault').withdrawNow(DIAMOND, 10, {
+    scope: steve.session.scope,
+    by: 'steve',
+    operationId: 'click-1',
+    mode: 'optimistic',
+  })
   steve.diamonds += 10
   return steve
 }

@@ -17,6 +17,7 @@ import { takeReleaseBack } from './rolling-update.js'
 import { outlastSickDisk } from './sick-server.js'
 import { strayOntoCopy } from './stray-server.js'
 import { Town } from './town.js'
+import { withdrawUnsaved } from './unsaved-cover.js'
 
 const STRIKES_A_SECOND = 0.2
 const BACKUPS_A_SECOND = 0.1
@@ -78,7 +79,7 @@ async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<v
   await settle()
   await closeAll()
   for (const scene of hasCheats(run)
-    ? [attemptHeist, takeReleaseBack, restartAlone, botchDeals]
+    ? [attemptHeist, withdrawUnsaved, takeReleaseBack, restartAlone, botchDeals]
     : [overlapCuts, claimLosses, restoreBuilder, strayOntoCopy])
     await scene(run, town, random)
   if (run.options.hasSickDisks) await outlastSickDisk(run, town, random)

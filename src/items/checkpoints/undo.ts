@@ -61,7 +61,7 @@ export class Undo {
     await renamesKnown
     left = await this.borrowAndPass(await this.pass(left), untilMs)
     for await (const some of inTurns(host.environment.scheduler, left)) {
-      for (const each of some) if (canPart(each.operation)) this.undo(each, this.spendableOf(each))
+      for (const each of some) if (canPart(each.operation)) this.undo(each, this.undoableOf(each))
       await this.keepPaceWithJournal()
     }
   }
@@ -121,7 +121,7 @@ export class Undo {
   private prepare(place: BatchPlace, writes: readonly BatchWrite[]) {
     try {
       return prepareBatch(place, writes, (entry) =>
-        this.parts.withdrawals(place.partition).escrow.spendable(entry, this.spender),
+        this.parts.withdrawals(place.partition).escrow.undoable(entry, this.spender),
       )
     } catch (error) {
       if (error instanceof InsufficientRightsError || error instanceof DefinitionMissingError)
@@ -146,7 +146,7 @@ export class Undo {
   private async borrowOne({ amount, entry, partition }: Need, timeoutMs: number): Promise<boolean> {
     const driver = this.parts.withdrawals(partition)
     const wanted = lesser(amount, narrowQuantity(driver.attainable(entry)))
-    const isHeld = () => driver.escrow.spendable(driver.entries.current(entry), this.spender) >= wanted
+    const isHeld = () => driver.escrow.undoable(driver.entries.current(entry), this.spender) >= wanted
     if (isHeld()) return false
     // An undo usually follows a restart, when the links to the holders of the rights are not up yet.
     const rights = {
@@ -177,10 +177,10 @@ export class Undo {
     return [...needs.values()]
   }
 
-  private spendableOf({ operation, partition }: Undoable): Quantity {
+  private undoableOf({ operation, partition }: Undoable): Quantity {
     const { item, storage } = operation.changes[0]!
     const entry = this.entryOf(partition, storage, item)
-    return entry === undefined ? 0 : this.parts.withdrawals(partition).escrow.spendable(entry, this.spender)
+    return entry === undefined ? 0 : this.parts.withdrawals(partition).escrow.undoable(entry, this.spender)
   }
 
   private entryOf(partition: Partition, storage: string, item: string): EntryRow | undefined {

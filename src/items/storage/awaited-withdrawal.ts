@@ -9,8 +9,8 @@ import type { OperationOptions } from '../withdrawals/withdraw-options.js'
 import type { Receipt } from './receipt.js'
 import type { PartitionParts } from './storage-parts.js'
 
-/** The least time that the disk gets if the wait for rights has used up a call's timeout, unless that timeout is shorter. */
-const DISK_GRACE_MS = 1_000
+/** The wait for rights may use up a call's timeout. A healthy disk must not fail the call then, so it gets as long again, within these bounds. */
+const DISK_GRACE_MS = { least: 100, most: 1_000 } as const
 
 const REPEAT_ADVICE =
   'Nothing is put back. Hand the items out once the withdrawal is durable, and repeat the call only under the same operation id'
@@ -70,8 +70,9 @@ export class AwaitedWithdrawal {
     if (receipt.state === 'durable') return receipt
     const { host, moveGate } = this.parts
     using _entered = moveGate.enter()
+    const { least, most } = DISK_GRACE_MS
     // A timeout of 0 only says that the call does not wait for other servers.
-    const graceMs = Math.min(this.timeoutMs || DISK_GRACE_MS, DISK_GRACE_MS)
+    const graceMs = Math.min(Math.max(this.timeoutMs || most, least), most)
     try {
       await durableWithin(host.environment.scheduler, receipt, Math.max(this.leftMs, graceMs))
       return receipt

@@ -77,6 +77,7 @@ type Escrow = Pick<
   | 'took'
   | 'tryWithdraw'
   | 'unacknowledged'
+  | 'undoable'
   | 'withheld'
   | 'withinReach'
 >

@@ -137,7 +137,7 @@ export interface MeshNodeOptions {
   /**
    * How writes are persisted:
    * - 'group' (the default with a `dataDir`): `durable` resolves after the group commit, within a few milliseconds.
-   * - 'sync': like 'group', and `withdraw` also waits for that commit before it resolves.
+   * - 'sync': like 'group', and the awaited withdrawals of sessions wait for that commit too, as all others do.
    * - 'memory': nothing is written to disk, and a restart forgets whatever no other server or backend holds.
    */
   readonly durability?: Durability

@@ -61,6 +61,12 @@ export function notNegative(amount: Quantity): Quantity {
   return amount
 }
 
+export function greater(left: Quantity, right: Quantity): Quantity {
+  // Math.max takes no bigints.
+  if (left < right) return right
+  return left
+}
+
 export function lesser(left: Quantity, right: Quantity): Quantity {
   // Math.min takes no bigints.
   if (left > right) return right

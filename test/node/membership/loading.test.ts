@@ -102,7 +102,11 @@ t.test('when their time is up they say that the server is loading', async (t) =>
   t.match((await vault.drain(atOnce)).interruptedBy?.message, LOADING)
 
   vault.deposit('bread', 3)
-  t.equal((await vault.take('bread', 3)).amount, 3n, 'what was inserted here needs no wait')
+  t.equal(
+    (await mesh.passUntil(vault.take('bread', 3), { timeoutMs: 20 })).amount,
+    3n,
+    'what was inserted here waits only for the disk',
+  )
   await t.rejects(vault.take(LAST, 1, { signal: AbortSignal.abort() }), { code: 'ABORTED' })
 })
 
@@ -239,10 +243,12 @@ t.test('new non-voters wait for a lobby that stalls', async (t) => {
 
 t.test('a repeated withdrawal does not wait for the load', async (t) => {
   await using world = await stocked()
-  const vault = (await loading(world.mesh)).storage('own')
+  const match = await loading(world.mesh)
+  const vault = match.storage('own')
   vault.deposit('bread', 5)
   const withdraw = (options = {}) => vault.withdraw('bread', 5, { operationId: 'once', ...options })
-  await withdraw()
+  await world.mesh.passUntil(withdraw())
+  t.equal(match.status().standing, 'loading')
   t.equal((await withdraw({ signal: AbortSignal.abort() })).amount, 5n)
 })
 

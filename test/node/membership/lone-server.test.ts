@@ -25,7 +25,7 @@ t.test('a lone server gives back what it has received, and older items once a pe
     { item: 'coal', deposit: 10, storage: 'bank' },
   ])
   t.equal((await mesh.passUntil(vault.take('coal', 200))).amount, 50n)
-  t.equal((await lobby.storage('bank').take('coal', 10)).amount, 10n)
+  t.equal((await mesh.passUntil(lobby.storage('bank').take('coal', 10), { timeoutMs: 20 })).amount, 10n)
   const mine = await mesh.start('mine')
   await mesh.pass(10_000)
   t.equal((await mesh.passUntil(mine.storage('vault').take('coal', 200))).amount, 100n)

@@ -150,7 +150,11 @@ t.test('across a cut, take gives what this server holds', async (t) => {
   t.equal((await mesh.passUntil(b.take(COAL, 64, { timeoutMs: 300 }))).amount, 6n, 'after the timeout')
   await mesh.pass(60_000)
   b.deposit(COAL, 2)
-  t.equal((await b.take(COAL, 64)).amount, 2n, 'at once when the link is known to be down')
+  t.equal(
+    (await mesh.passUntil(b.take(COAL, 64), { timeoutMs: 20 })).amount,
+    2n,
+    'at once when the link is known to be down',
+  )
 })
 
 t.test('a take that is aborted or stopped has taken nothing', async (t) => {

@@ -158,7 +158,7 @@ t.test('a backed withdrawal that ran out of time fetches the rights for its retr
   const attempt = () => b.withdraw(COAL, 10, { mode: 'backed', timeoutMs: 0.01 })
   await t.rejects(mesh.passUntil(attempt()), { code: 'INSUFFICIENT_RIGHTS' })
   await mesh.pass(500)
-  t.equal((await attempt()).amount, 10n)
+  t.equal((await mesh.passUntil(attempt())).amount, 10n)
 })
 
 t.test(

@@ -161,19 +161,3 @@ t.test('an unsaved insertion follows a rename, also once that has ended', async 
   t.equal(await takeGold(near, 100), 0n)
   t.equal(await takeGold(chunk, 100), 6n)
 })
-
-t.test(
-  'a provisional withdrawal spends an unsaved insertion, and the undos still get the rest',
-  async (t) => {
-    const { banked, logIn, mesh, mule, near, town, until, zone } = await guild(t)
-    for (const party of [mule, near]) cheat(party, 10)
-    await mesh.pass(300)
-    t.equal(
-      await until(town.node.storage('guild').withdrawNow(COIN, 10, { mode: 'optimistic' }).settled),
-      'confirmed',
-    )
-    t.same((await logIn(zone, 'mule')).session.debts, [])
-    t.match((await logIn(zone, 'near')).session.debts, [{ amount: -10n }])
-    t.equal(banked(), 0n)
-  },
-)

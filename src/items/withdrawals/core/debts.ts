@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import { addQuantities, subtractQuantities } from '../../../state/model/quantity.js'
-import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
+import { greater, lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
@@ -64,6 +64,46 @@ export class Debts {
     return notNegative(-addQuantities(held, underWay))
   }
 
+  /**
+   * Returns how much of a replica's undecided withdrawals no final rights cover. An unsaved insertion covers none,
+   * because it may yet be undone (invariant W27).
+   */
+  uncovered(entry: EntryRow, maker: ReplicaId): Quantity {
+    const debt = this.of(entry, maker)
+    if (maker !== this.self) return debt
+    const lacking = subtractQuantities(this.ownUndecided(entry), this.covering(entry))
+    return greater(lacking, debt)
+  }
+
+  /**
+   * Returns what the undo of the spender's insertions may take. That includes those which only offset undecided
+   * withdrawals, whose debt the undo then brings back.
+   */
+  undoable(entry: EntryRow, spender: string): Quantity {
+    const spendable = this.spendable(entry, spender)
+    if (!this.conditions.isCertain()) return spendable
+    const inserted = lesser(this.withheld.inserted(entry, spender), this.withoutUndecided(entry))
+    return greater(inserted, spendable)
+  }
+
+  /** Returns how much this replica can confirm in all, and still undo every unsaved insertion. */
+  private covering(entry: EntryRow): Quantity {
+    const current = this.entries.current(entry)
+    return subtractQuantities(this.withoutUndecided(current), this.withheld.inserted(current))
+  }
+
+  /** Returns the rights that this replica would hold, under all names of the item, if its undecided withdrawals were compensated. */
+  private withoutUndecided(current: EntryRow): Quantity {
+    let rights: Quantity = 0
+    for (const each of [current, ...this.entries.former(current)])
+      rights = addQuantities(rights, addQuantities(this.partition.own.rights(each), this.ownUndecided(each)))
+    return rights
+  }
+
+  private ownUndecided(entry: EntryRow): Quantity {
+    return this.index.hasUndecided(entry) ? (this.index.undecidedSums(entry).get(this.self) ?? 0) : 0
+  }
+
   /** Returns the rights that must be borrowed. A negative result is a surplus. */
   missing(entry: EntryRow): Quantity {
     let missing = this.owed(entry)
@@ -78,7 +118,7 @@ export class Debts {
   private owed(entry: EntryRow): Quantity {
     const missing: Quantity = -this.partition.own.rights(entry)
     if (missing <= 0 || this.conditions.knowsGrants()) return missing
-    return lesser(missing, this.index.undecidedSums(entry).get(this.self) ?? 0)
+    return lesser(missing, this.ownUndecided(entry))
   }
 
   /** Sums `missing` over all names of the item. A surplus under a former name counts only once it has been moved. */
@@ -110,12 +150,12 @@ export class Debts {
     ])
   }
 
-  /** Grants this replica's rights to former incarnations that are in debt. */
+  /** Grants this replica's rights to former incarnations that are in debt, except those of unsaved insertions. */
   coverFormer(entry: EntryRow): void {
     const { own } = this.partition
     for (const [maker] of this.undecided(entry)) {
       if (maker === this.self || !own.canGrant(maker)) continue
-      const amount = lesser(own.rights(entry), this.of(entry, maker))
+      const amount = lesser(lesser(own.rights(entry), this.covering(entry)), this.of(entry, maker))
       if (amount > 0) own.grant(entry, maker, amount)
     }
   }

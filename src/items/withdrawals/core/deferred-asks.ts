@@ -34,11 +34,12 @@ export class DeferredAsks {
     if (this.byItem.has(keyOf(place))) this.due.add(keyOf(place))
   }
 
-  /** Waiting calls come first. A request names a cumulative total, so it may stay for the next save without being granted twice. */
+  /** Debts come first, and then waiting calls. A request names a cumulative total, so it may stay for the next save without being granted twice. */
   takeDue(nowMs: number): DeferredAsk[] {
     const asks = [...this.due].flatMap((key) => this.byItem.get(key) ?? [])
     this.due.clear()
-    const rankOf = ({ ask }: DeferredAsk) => (ask.isAwaited ? 0 : ask.purpose === 'claim' ? 1 : 2)
+    const rankOf = ({ ask }: DeferredAsk) =>
+      ask.purpose === 'debt' ? 0 : ask.isAwaited ? 1 : ask.purpose === 'claim' ? 2 : 3
     return asks.filter(({ untilMs }) => untilMs > nowMs).sort((one, other) => rankOf(one) - rankOf(other))
   }
 

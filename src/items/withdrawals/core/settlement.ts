@@ -231,6 +231,12 @@ export class Settlement implements RowHolder {
     return this.debts.spendable(entry, spender)
   }
 
+  /** As `spendable`, for the undo of the spender's moves. */
+  undoable(entry: EntryRow, spender: string): Quantity {
+    if (this.conditions.isCertain()) this.debts.gather(entry)
+    return this.debts.undoable(entry, spender)
+  }
+
   /** What is withheld from the spender, here and on the servers that have been asked a moment ago. */
   unsaved(entry: EntryRow, spender: string | undefined, nowMs: number): Unsaved {
     const here = this.withheld.unsaved(entry, spender)
@@ -247,7 +253,7 @@ export class Settlement implements RowHolder {
       .awakeNamespace(CellKind.counter, place.storage)
       ?.entries.get(place.item)
     if (entry === undefined) return
-    if (this.claims.has(entry)) this.dirty.add(entry)
+    if (this.claims.has(entry) || this.index.hasUndecided(entry)) this.dirty.add(entry)
     this.rationing.freed(entry)
   }
 
@@ -347,7 +353,7 @@ export class Settlement implements RowHolder {
     if (ask.standing && rationing.claimed(entry, from, ask, ask.standing, nowMs)) return 'done'
     const wanted = this.wantedBy(entry, from, ask)
     const reserve = this.items.get(entry)?.demand.reserve(nowMs) ?? 0
-    const rights = this.grantableFor(ask, entry)
+    const rights = this.grantable(entry)
     const claimed = addQuantities(
       this.claimedAgainst(from, ask, entry),
       this.queuedAhead(from, ask, entry, nowMs),
@@ -365,7 +371,7 @@ export class Settlement implements RowHolder {
     if (wanted > 0) this.reports.granted?.(from, ask, wanted, mayGrant ? amount : 0)
     const { item, purpose, storage, target } = ask
     const lacking = subtractQuantities(wanted, amount)
-    const awaitsSave = lacking > 0 && purpose !== 'debt' && this.withheld.from(entry) > 0
+    const awaitsSave = lacking > 0 && this.withheld.from(entry) > 0
     const note = awaitsSave && purpose === 'claim' && { unsaved: this.withheld.unsaved(entry) }
     this.effects.answer(from, {
       storage,
@@ -378,7 +384,7 @@ export class Settlement implements RowHolder {
     if (!awaitsSave) return 'done'
     // A reserve gets only half of what is free, and needs no save while the other half would do.
     const beyondFree = purpose === 'reserve' ? subtractQuantities(wanted, rights) : lacking
-    this.withheld.hasten(entry, beyondFree, ask.isAwaited === true)
+    this.withheld.hasten(entry, beyondFree, purpose === 'debt' || ask.isAwaited === true)
     return 'awaits-save'
   }
 
@@ -402,14 +408,6 @@ export class Settlement implements RowHolder {
     const isCurrent = known >= partition.ownReplica.stableUpTo || standing !== undefined
     if (!isCurrent || !partition.own.canGrant(asker)) return false
     return conditions.hasWritten(asker) && conditions.exchangesDeltasWith(asker)
-  }
-
-  /** A provisional withdrawal has its items already, so its debt gets the unsaved insertions too, rather than wait for their saves (invariant W9). */
-  private grantableFor({ purpose }: BorrowAsk, entry: EntryRow): Quantity {
-    const free = this.grantable(entry)
-    return purpose === 'debt' && this.conditions.isCertain()
-      ? addQuantities(free, this.withheld.from(entry))
-      : free
   }
 
   /**
@@ -597,7 +595,7 @@ export class Settlement implements RowHolder {
     if (decision === 'compensate') this.compensate(entry, withdrawal, nowMs)
     else {
       const { amount, replica } = withdrawal
-      const missing = lesser(this.debts.of(entry, replica), amount)
+      const missing = lesser(this.debts.uncovered(entry, replica), amount)
       this.close(withdrawal, 'kept', this.debts.repay(entry, replica, missing, 'deposited'), nowMs)
     }
     this.evaluate(entry, nowMs)
@@ -638,7 +636,9 @@ export class Settlement implements RowHolder {
     if (!this.index.hasUndecided(entry)) return
     this.debts.coverFormer(entry)
     for (const [maker, sum] of this.debts.undecided(entry)) {
-      let covered = subtractQuantities(sum, this.debts.of(entry, maker))
+      const uncovered = this.debts.uncovered(entry, maker)
+      if (uncovered > 0) this.withheld.hasten(this.entries.current(entry), uncovered, true)
+      let covered = subtractQuantities(sum, uncovered)
       for (const withdrawal of covered > 0 ? this.debts.undecidedOf(entry, maker) : []) {
         if (losers.has(withdrawal.id)) continue
         covered = subtractQuantities(covered, withdrawal.amount)

@@ -43,6 +43,14 @@ export class WithheldRights {
     return notNegative(subtractQuantities(lesser(all, this.partition.own.rights(entry)), own))
   }
 
+  /** The unsaved insertions of one scope, or of all. Open provisional withdrawals can make them exceed the rights. */
+  inserted(entry: EntryRow, scope?: string): Quantity {
+    let amount: Quantity = 0
+    for (const { byScope, sum } of this.insertionsOf(entry))
+      amount = addQuantities(amount, scope === undefined ? sum : (byScope.get(scope) ?? 0))
+    return amount
+  }
+
   unsaved(entry: EntryRow, spender?: string): Unsaved {
     const amount = this.from(entry, spender)
     if (amount <= 0) return NOTHING_UNSAVED
