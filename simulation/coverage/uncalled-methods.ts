@@ -19,7 +19,6 @@ export const UNCALLED_METHODS: Readonly<Record<string, string>> = {
   'Members.releaseName': 'test/node/mesh-node.test.ts',
   'Members.takeOver': 'test/node/membership/copies.test.ts',
   'MeshNode.holders': 'test/node/players/holders.test.ts',
-  'MeshNode.storageIds': 'test/durable/dormant/sleeping.test.ts',
   'MeshNode.toJSON': 'test/node/inspection.test.ts',
   'Players.give': 'test/node/players/move-items.test.ts',
   'Players.take': 'test/node/players/move-items.test.ts',

@@ -183,7 +183,7 @@ t.test('what a new server loads is no growth', async (t) => {
   mesh.crash('a')
   const b = await mesh.start('b', { peers: [a.address!] })
   const { ask, served } = await watch(mesh, b, [DIAMOND])
-  t.match(await ask(), { hourMs: undefined, noted: { 'catching-up': String } })
+  await t.rejects(ask(), { code: 'NOT_LOADED' })
   t.same(served.chosenSupply(), [])
   await mesh.start('a')
   await mesh.passUntil(b.ready)

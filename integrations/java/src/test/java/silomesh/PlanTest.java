@@ -89,7 +89,22 @@ final class PlanTest extends NodeFixture {
         assertEquals("free", await(sync.executeAtomic("plan", () -> "free", PATIENCE)),
                 name + ": a failed operation frees its lock");
         limits(name, sync);
+        reconnection(name, sync);
         await(sync.disconnect());
+    }
+
+    private void reconnection(String name, SyncProvider sync) throws Exception {
+        UUID entity = UUID.randomUUID();
+        CompletableFuture<SyncEvent> heard = new CompletableFuture<>();
+        sync.subscribe(event -> {
+            if (event.entityId().equals(entity)) {
+                heard.complete(event);
+            }
+        });
+        await(sync.disconnect());
+        await(sync.connect(SERVER));
+        await(sync.publish(SyncEvent.draft(SyncEventType.ANCHOR_CREATED, entity, "anchor", new byte[] {7})));
+        assertEquals(SyncEventType.ANCHOR_CREATED, await(heard).type(), name + ": a subscriber after a reconnection");
     }
 
     private void limits(String name, SyncProvider sync) throws Exception {
