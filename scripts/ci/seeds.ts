@@ -28,7 +28,7 @@ export const FRESH = wordsOf(`
   mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2
   lost-disk-hunt+rounds:2 membership+rounds:2 backups+rounds:2 disposables+rounds:2
   deals+sick:6 cheats+sick:6 fair+sick:4 take-overs+keepers+sick:4 backups+sick:2
-  claimed-saves+sick:6 requests+sick:2 mixed+keepers+sick:4
+  claimed-saves+sick:6 withdrawals+sick:4 requests+sick:2 mixed+keepers+sick:4
   factory:6 distant:4 others:2
 `)
 

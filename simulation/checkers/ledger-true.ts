@@ -2,7 +2,7 @@ import type { LedgerEntry, LedgerLine } from '../../src/durable/ledger/entry.js'
 import { TAKEN_BACK_BY } from '../../src/items/retries/take-back.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Server } from '../cluster/server.js'
-import type { FaultKind } from '../faults/fault.js'
+import type { Fault, FaultKind } from '../faults/fault.js'
 import type { Named } from '../run/named.js'
 import { type Run, textOf } from '../run/run.js'
 import { hasCode } from '../workloads/counters.js'
@@ -13,7 +13,7 @@ import { compareMoves, type Span } from './written-moves.js'
 const READ_EVERY_MS = 10_000
 /**
  * Within this time a line is durable after its operation. The longer limit holds while a fault slows the server. Only
- * time in which the server is not frozen counts.
+ * time in which the server is not frozen and its disk does not hang counts.
  */
 const WRITTEN_WITHIN_US = 3_000_000
 const SLOWLY_WRITTEN_WITHIN_US = 15_000_000
@@ -160,7 +160,7 @@ function writtenUpToUs(run: Run, server: number, atUs: number): number {
   let leftUs = suffers(run, server, SLOW) ? SLOWLY_WRITTEN_WITHIN_US : WRITTEN_WITHIN_US
   let momentUs = atUs
   const freezes = run.options.faults
-    .flatMap((fault) => (fault.kind === 'freeze' && fault.server === server ? [fault] : []))
+    .flatMap((fault) => (haltsWriting(fault) && fault.server === server ? [fault] : []))
     .map(({ atMs, forMs }) => ({ fromUs: atMs * 1000, toUs: (atMs + forMs) * 1000 }))
     .sort((left, right) => right.toUs - left.toUs)
   for (const { fromUs, toUs } of freezes) {
@@ -171,6 +171,10 @@ function writtenUpToUs(run: Run, server: number, atUs: number): number {
     momentUs = fromUs
   }
   return momentUs - leftUs
+}
+
+function haltsWriting(fault: Fault): fault is Fault & { server: number; forMs: number } {
+  return fault.kind === 'freeze' || (fault.kind === 'sick-disk' && fault.illness === 'hung')
 }
 
 function suffers(run: Run, server: number, kinds: ReadonlySet<FaultKind>): boolean {

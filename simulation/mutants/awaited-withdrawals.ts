@@ -23,6 +23,7 @@ export const awaitedWithdrawalMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    workload: 'withdrawals+sick',
     name: 'an-awaited-withdrawal-waits-for-ever',
     apply: (run) =>
       run.override(AwaitedWithdrawal.prototype, 'onDisk', (onDisk) => {
@@ -34,6 +35,7 @@ export const awaitedWithdrawalMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    workload: 'withdrawals+sick',
     name: 'a-late-error-hides-its-withdrawal',
     apply: (run) =>
       run.override(SiloMeshError.prototype, 'carrying', () => {
@@ -46,13 +48,14 @@ export const awaitedWithdrawalMutants: readonly Mutant[] = [
     ...common,
     invariant: 'C1',
     alsoInvariants: ['C2'],
+    workload: 'withdrawals+sick',
     name: 'a-late-timeout-refunds-the-items',
     apply: (run) =>
       run.override(Storage.prototype, 'withdraw', (withdraw) => {
         return function (this: Storage, item, amount, options) {
           return withdraw.call(this, item, amount, options).catch((error: SiloMeshError) => {
-            // A full disk would refuse the refund.
-            if (error.withdrawal && !(error.cause instanceof SiloMeshError)) this.deposit(item, amount)
+            // The caller is told the truth, so that only the count can show the refund.
+            error.withdrawal?.durable.then(() => this.deposit(item, amount)).catch(() => undefined)
             throw error
           })
         }

@@ -1,3 +1,4 @@
+import { SiloMeshError } from '../../src/base/model/errors.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { Receipt } from '../../src/items/storage/receipt.js'
 import type { Storage } from '../../src/items/storage/storage.js'
@@ -36,7 +37,6 @@ const UNKNOWNS = new Set([
   'OVERLOADED',
   'LEVEL_NOT_REACHED',
 ])
-const INDETERMINATE = new Set(['OUTCOME_UNKNOWN'])
 const ID_SHARE = 0.4
 const QUORUM_SHARE = 0.1
 const MAX_RETRIES = 3
@@ -222,8 +222,13 @@ function withdraw(run: Run, node: MeshNode, storage: Storage, wish: Wish, kind: 
     if (server.generation === generation) done(run, node, wish, receipt)
   })
   run.ask(server, nameOf(wish), answered, (error) => {
-    // Taken and not on disk yet: the withdrawal counts, or it is lost with this process.
-    if (error === undefined || hasCode(error, INDETERMINATE)) return
+    if (error === undefined) return
+    // Taken and not on disk yet: the withdrawal counts once it is durable, or it is lost with this process.
+    const carried = error instanceof SiloMeshError ? error.withdrawal : undefined
+    if (carried instanceof Withdrawal) {
+      if (server.generation === generation) done(run, node, wish, carried)
+      return
+    }
     if (isFirst) for (const entry of entries) entry.void = true
     refused(run, wish, error)
   })
