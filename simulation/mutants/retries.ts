@@ -4,6 +4,7 @@ import { JournalledRequest } from '../../src/durable/requests/journalled-request
 import { RequestLog } from '../../src/durable/requests/request-log.js'
 import { Consistency } from '../../src/items/levels/consistency.js'
 import { ReceivedWrite } from '../../src/items/levels/received-writes.js'
+import { UncheckedDeposits } from '../../src/items/retries/core/unchecked-deposits.js'
 import { DuplicateWatch } from '../../src/items/retries/duplicate-watch.js'
 import { TakeBack } from '../../src/items/retries/take-back.js'
 import { IdempotencyStore } from '../../src/items/storage/idempotency-store.js'
@@ -14,6 +15,7 @@ import type { RunOptions } from '../run/options.js'
 import type { Mutant } from './mutant.js'
 
 const common = { withinSeeds: 10, workload: 'retries', invariant: 'W19' }
+const ofVotes = { ...common, invariant: 'W29' }
 const ofSaves = { withinSeeds: 30, workload: 'repeated-ids', invariant: 'U3' }
 /** Only the writes of a world can be cut off from a server that a handover still reaches. */
 const ofWorlds = {
@@ -25,8 +27,42 @@ const ofRequests = { withinSeeds: 30, workload: 'requests', invariant: 'W21' }
 
 export const retryMutants: readonly Mutant[] = [
   {
+    ...ofVotes,
+    name: 'a-deposit-is-spent-before-its-check',
+    apply(run) {
+      run.override(UncheckedDeposits.prototype, 'add', () => () => false)
+    },
+  },
+  {
+    ...ofVotes,
+    name: 'a-check-is-answered-before-its-rival-is-written',
+    withinSeeds: 40,
+    apply(run) {
+      run.override(DuplicateWatch.prototype, 'hasUnnumberedRival', () => () => false)
+    },
+  },
+  {
+    ...ofVotes,
+    name: 'a-duplicate-is-spent-before-its-take-back',
+    apply(run) {
+      run.override(TakeBack.prototype, 'hold', () => () => undefined)
+    },
+  },
+  {
+    ...ofVotes,
+    name: 'a-checked-deposit-stays-withheld',
+    apply(run) {
+      run.override(UncheckedDeposits.prototype, 'advance', (original) => {
+        return function (nowMs) {
+          return { ...original.call(this, nowMs), ended: [] }
+        }
+      })
+    },
+  },
+  {
     ...common,
     name: 'a-duplicate-operation-goes-unnoticed',
+    alsoInvariants: ['W29'],
     apply(run) {
       run.override(DuplicateWatch.prototype, 'changed', () => () => undefined)
     },
@@ -34,6 +70,7 @@ export const retryMutants: readonly Mutant[] = [
   {
     ...common,
     name: 'a-duplicate-deposit-is-taken-back-again',
+    alsoInvariants: ['W29'],
     apply(run) {
       run.override(TakeBack.prototype, 'note', (original) => {
         return function (place, cell, takenBack) {

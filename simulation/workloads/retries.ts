@@ -7,6 +7,7 @@ import { keptOf } from '../run/kept.js'
 import type { Run } from '../run/run.js'
 import { attempt } from './attempt.js'
 import { comeAbout } from './come-about.js'
+import { COLLECTED_WITHIN_MS, forwardVotes } from './forwarded-votes.js'
 import type { Workload } from './workload.js'
 
 const ORDERS_PER_SECOND = 2
@@ -30,11 +31,12 @@ const ordersOfRuns = new WeakMap<Run, Order[]>()
 
 /**
  * Callers who repeat a deposit at other servers, often before those have heard of it, while players take some of the
- * items. In the end each order has taken effect once, or every server reports it until it is resolved (W19).
+ * items. In the end each order has taken effect once, or every server reports it until it is resolved (W19). The healed
+ * mesh also gets forwarded votes (W29).
  */
 export const retries: Workload = {
   name: 'retries',
-  finishMs: SETTLED_WITHIN_MS + RESOLVED_WITHIN_MS + 5_000,
+  finishMs: COLLECTED_WITHIN_MS + SETTLED_WITHIN_MS + RESOLVED_WITHIN_MS + 5_000,
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-retries')
     const count = Math.ceil((ORDERS_PER_SECOND * run.options.safetyMs) / 1000)
@@ -42,13 +44,18 @@ export const retries: Workload = {
     ordersOfRuns.set(run, orders)
   },
   finish(run) {
-    const nodes = () => run.cluster.servers.flatMap(({ node }) => node ?? [])
-    comeAbout(run, 'W19', 'the retried orders were not settled', SETTLED_WITHIN_MS, () => {
-      const fault = faultInOrders(ordersOfRuns.get(run)!, nodes())
-      if (fault === undefined) resolveAll(run, nodes)
-      return fault
-    })
+    // Resolving comes last, because it would end the duplicates of the votes too.
+    void forwardVotes(run).then(() => settleOrders(run))
   },
+}
+
+function settleOrders(run: Run): void {
+  const nodes = () => run.cluster.servers.flatMap(({ node }) => node ?? [])
+  comeAbout(run, 'W19', 'the retried orders were not settled', SETTLED_WITHIN_MS, () => {
+    const fault = faultInOrders(ordersOfRuns.get(run)!, nodes())
+    if (fault === undefined) resolveAll(run, nodes)
+    return fault
+  })
 }
 
 /** Resolves the duplicates that have been accounted for, since the final audit expects none. */

@@ -285,7 +285,12 @@ export class NodeCore implements StorageHost {
     const parts = nodeParts(this, names)
     this.settlements = createWithdrawalDrivers(parts, this.presence)
     this.keepers = createKeepers(parts, this.settlements, this.presence)
-    this.duplicates = createDuplicateWatch(parts, this, this.settlements)
+    this.duplicates = createDuplicateWatch(
+      parts,
+      this,
+      this.settlements,
+      (server) => this.directory.get(server)?.version,
+    )
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
 

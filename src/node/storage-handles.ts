@@ -98,6 +98,7 @@ export class StorageHandles {
       played: (entry, taken, ending) => core.keepers.played(partition, entry, taken, ending),
       withdrawals: core.settlements.of(partition),
       operations: core.operations(partition),
+      holdUntilChecked: (entry, amount) => core.duplicates.checks.hold(partition, entry, amount),
       disk: core.disk,
       admitWithdrawal: disposable && ((scope) => disposable.requireSession(scope)),
       movedUnscoped: (group) => this.unscoped.note(partition, group),

@@ -21,7 +21,7 @@ export interface LockedItems {
   readonly amount: bigint
   /** The five servers that have the most of them, largest first. */
   readonly holders: readonly ItemHolder[]
-  /** How many of them are insertions whose saves are not stored yet, if any are. `holders` leaves them out. */
+  /** How many of them are insertions whose saves are not stored yet, or deposits whose operation id is still being checked, if any are. `holders` leaves them out. */
   readonly unsaved?: bigint
   /** The same in English, such as "40 are with server mine, which is away". */
   readonly message: string

@@ -277,14 +277,15 @@ export class Keepers {
   }
 
   /**
-   * This server's rights without those that its undo log may need, since an undo must not depend on a keeper. During a
-   * rename the log may have the item under any of its names.
+   * This server's rights without those that its undo log may need, since an undo must not depend on a keeper, and
+   * without its held deposits. During a rename the log may have the item under any of its names.
    */
   spare(partition: Partition, entry: EntryRow): Quantity {
     const { own, table } = partition
     let spare = own.rights(entry)
     if (spare <= 0) return 0
-    const { checkpoints, names } = this.options
+    const { checkpoints, names, withdrawals } = this.options
+    spare = subtractQuantities(spare, withdrawals(partition).escrow.withheld.allHeld(entry))
     const storage = table.namespaceOf(entry).name
     const item = names.current(table.keyOf(entry))
     for (const key of [item, ...names.former(item)])

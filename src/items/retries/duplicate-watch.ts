@@ -1,7 +1,9 @@
 import { LevelNotReachedError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Timer } from '../../base/ports/environment.js'
+import { pause } from '../../base/util/deadline.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
+import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
 import {
   type Application,
@@ -15,8 +17,9 @@ import {
   reportWrite,
 } from '../../state/operations/applications.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { type DepositCheckPorts, DepositChecks, type Rivals } from './deposit-checks.js'
 import { type DuplicateOperation, describeDuplicate } from './duplicate-operation.js'
-import { TakeBack, type TakeBackPorts } from './take-back.js'
+import { duplicateDeposit, ownApplication, TakeBack, type TakeBackPorts } from './take-back.js'
 
 /** The pause between two reviews of the duplicates. There is no timer while there are none. */
 const REVIEW_EVERY_MS = 500
@@ -31,9 +34,11 @@ const REPORT_AFTER_MS = 30_000
 const REPORT_RETENTIONS = 32
 /** The most duplicate deposits that a server takes back at a time. The others wait for their turn. */
 export const MAX_TAKE_BACKS = 256
+/** How long a hand-over of rights waits for the checks and the take-backs that are under way. */
+const SETTLE_MS = 1_000
+const LOOK_EVERY_MS = 5
 
-export interface DuplicateWatchPorts extends TakeBackPorts {
-  readonly partitions: ReadonlyMap<string, Partition>
+export interface DuplicateWatchPorts extends TakeBackPorts, DepositCheckPorts {
   readonly logger: Logger
   readonly runningTime: RunningTime
   readonly operationRetentionMs: number
@@ -48,6 +53,8 @@ interface Watched extends OperationPlace {
   /** The applications that were standing at the last announcement. */
   announced: string
   isTakingBack: boolean
+  /** Set while the rights of this replica's duplicate deposit are withheld. */
+  release?: (() => void) | undefined
 }
 
 /**
@@ -55,9 +62,14 @@ interface Watched extends OperationPlace {
  * rest (see state/operations/applications.ts). All progress is derived from the cells, so a restarted server continues where it
  * left off.
  */
-export class DuplicateWatch {
+export class DuplicateWatch implements Rivals {
+  readonly checks: DepositChecks
   /** The ids that have several cells or a report. The next review removes each, unless its duplicate is open. */
   private readonly watched = new Map<string, Watched>()
+  /** Those that have changed since `holdDuplicates`, which empties the set within a turn. */
+  private readonly contested = new Set<Watched>()
+  /** In each partition, a group that covers this replica's writes under contested ids. */
+  private readonly rivalWrites = new WeakMap<Partition, WriteGroup>()
   private readonly takeBack: TakeBack
   /** The scan of the cells that were replayed from the journal, which `changed` has not seen. */
   private scan: IterableIterator<OperationPlace | undefined> | undefined
@@ -70,25 +82,84 @@ export class DuplicateWatch {
 
   constructor(private readonly ports: DuplicateWatchPorts) {
     this.takeBack = new TakeBack(ports)
+    this.checks = new DepositChecks(ports, this)
     this.scan = suspectIds([...ports.partitions.values()])
   }
 
   start(): void {
-    this.workAfter(REVIEW_EVERY_MS)
+    this.workAfter(1)
   }
 
+  /** Duplicates stay withheld, so that no keeper gets their rights before this server returns and takes them back. */
   stop(): void {
     this.isStopped = true
     this.timer?.cancel()
+    this.checks.stop()
+  }
+
+  /** Whether rights are withheld that should be free in a moment. */
+  get isSettling(): boolean {
+    return !this.checks.isIdle || this.takingBack > 0
+  }
+
+  /** Waits briefly for those rights, before a hand-over. */
+  async settle(): Promise<void> {
+    const { scheduler } = this.ports.host.environment
+    for (let waitedMs = 0; waitedMs < SETTLE_MS && this.isSettling; waitedMs += LOOK_EVERY_MS) {
+      this.checks.hurryAll()
+      await pause(scheduler, LOOK_EVERY_MS)
+    }
   }
 
   /** A report cell has been merged, or an operation cell under an id that has another one. */
   changed(place: OperationPlace): void {
     const { partition } = place
     const key = keyOf(place)
-    if (this.watched.get(key)?.partition === partition) return
-    this.watched.set(key, { ...place, sinceMs: this.nowMs(), announced: '', isTakingBack: false })
-    this.workAfter(REVIEW_EVERY_MS)
+    let watched = this.watched.get(key)
+    if (watched?.partition !== partition) {
+      watched = { ...place, sinceMs: this.nowMs(), announced: '', isTakingBack: false }
+      this.watched.set(key, watched)
+      this.workAfter(REVIEW_EVERY_MS)
+    }
+    // The cells cannot be examined in the middle of a merge.
+    if (this.contested.size === 0) this.ports.host.environment.scheduler.soon(() => this.holdDuplicates())
+    this.contested.add(watched)
+  }
+
+  holdDuplicates(): void {
+    const contested = [...this.contested]
+    this.contested.clear()
+    for (const watched of contested) {
+      if (this.isStopped || this.watched.get(keyOf(watched)) !== watched || !this.isHosted(watched)) continue
+      const { partition } = watched
+      const findings = this.examine(watched)
+      this.updateHold(watched, findings)
+      const own = ownApplication(partition, findings)
+      if (own && own.cell?.number === undefined) this.awaitNumber(watched)
+      else if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched)
+    }
+  }
+
+  hasUnnumberedRival(partition: Partition): boolean {
+    this.holdDuplicates()
+    return this.rivalWrites.get(partition)?.numbered.reached === false
+  }
+
+  /** The other servers wait for this write, and so does its take-back. */
+  private awaitNumber(watched: Watched): void {
+    const group = this.ports.host.groupOf(watched.partition)
+    if (group.numbered.reached) return
+    this.rivalWrites.set(watched.partition, group)
+    group.numbered.waitOut().then(
+      () => this.changed(watched),
+      // A failed journal is reported to the caller of the write.
+      () => undefined,
+    )
+  }
+
+  private updateHold(watched: Watched, findings: Findings): void {
+    if (!duplicateDeposit(watched.partition, findings)) release(watched)
+    else watched.release ??= this.takeBack.hold(watched, findings)
   }
 
   /** Returns the duplicates that are neither reversed nor resolved. */
@@ -103,8 +174,10 @@ export class DuplicateWatch {
   /** Marks every application that this server knows of as resolved. Returns false if there is no open duplicate. */
   resolve(place: OperationPlace): boolean {
     const findings = this.examine(place)
-    if (findings.isOpen) this.writeReport(place, findings, closed(findings))
-    return findings.isOpen
+    if (!findings.isOpen) return false
+    this.writeReport(place, findings, closed(findings))
+    release(this.watched.get(keyOf(place)))
+    return true
   }
 
   /**
@@ -159,6 +232,7 @@ export class DuplicateWatch {
   /** Does what the duplicate needs now, and returns whether it must be reviewed again. */
   private review(watched: Watched): boolean {
     const findings = this.examine(watched)
+    this.updateHold(watched, findings)
     if (!findings.isOpen) return !this.closeReport(watched, findings) || watched.isTakingBack
     const ageMs = this.nowMs() - watched.sinceMs
     if (this.takeBack.due(watched, findings)) this.beginTakeBack(watched)
@@ -191,18 +265,20 @@ export class DuplicateWatch {
     }
     watched.askingSinceMs ??= this.nowMs()
     const isLastChance = this.nowMs() - watched.askingSinceMs >= RIGHTS_PATIENCE_MS
-    this.takeBack.attempt(watched, isLastChance).then(end, (error: unknown) => {
-      // A timeout or a refusal has changed nothing, and the next review tries again.
-      end(false)
-      if (error instanceof LevelNotReachedError) delete watched.askingSinceMs
-      if (!(error instanceof SiloMeshError)) throw error
-      if (this.isStopped || this.failures.has(error.code)) return
-      this.failures.add(error.code)
-      this.ports.logger.warn(
-        { storage: watched.storage, operationId: watched.operationId, error },
-        'this server cannot take a duplicate deposit back yet, and keeps trying; do not correct it by hand',
-      )
-    })
+    this.takeBack
+      .attempt(watched, isLastChance, () => release(watched))
+      .then(end, (error: unknown) => {
+        // A timeout or a refusal has changed nothing, and the next review tries again.
+        end(false)
+        if (error instanceof LevelNotReachedError) delete watched.askingSinceMs
+        if (!(error instanceof SiloMeshError)) throw error
+        if (this.isStopped || this.failures.has(error.code)) return
+        this.failures.add(error.code)
+        this.ports.logger.warn(
+          { storage: watched.storage, operationId: watched.operationId, error },
+          'this server cannot take a duplicate deposit back yet, and keeps trying; do not correct it by hand',
+        )
+      })
   }
 
   /** Whether some report says all that is known, and has more than half of its retention left. */
@@ -249,6 +325,12 @@ export class DuplicateWatch {
   private nowMs(): number {
     return this.ports.runningTime.nowMs()
   }
+}
+
+function release(watched: Watched | undefined): void {
+  if (!watched) return
+  watched.release?.()
+  watched.release = undefined
 }
 
 function stateOf(findings: Findings): DuplicateOperation['state'] {

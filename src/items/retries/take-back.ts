@@ -4,13 +4,20 @@ import { CellKind } from '../../state/model/cell.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
 import { lesser } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
-import { examine, type Findings, type OperationPlace, twinOf } from '../../state/operations/applications.js'
+import {
+  type Application,
+  examine,
+  type Findings,
+  type OperationPlace,
+  twinOf,
+} from '../../state/operations/applications.js'
 import { depositOf, type OperationCell, operationToValue } from '../../state/operations/operation-cell.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isComplete } from '../../state/partition/replica-state.js'
 import { ReceivedWrite } from '../levels/received-writes.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
+import { TAKING_BACK } from '../withdrawals/core/held-deposits.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
 
 /** The actor of the ledger line for a deposit that was taken back. */
@@ -29,6 +36,17 @@ export interface TakeBackPorts {
   readonly knowsRenames: () => boolean
 }
 
+/** Returns what this replica has done under the id, if that still has an effect. */
+export function ownApplication({ ownReplica }: Partition, { standing }: Findings): Application | undefined {
+  return standing.find(({ cell, origin }) => origin === ownReplica.replica && cell?.writer === ownReplica)
+}
+
+/** Returns this replica's deposit under the id, if it has yet to be taken back in favour of an earlier one. */
+export function duplicateDeposit(partition: Partition, findings: Findings) {
+  const own = ownApplication(partition, findings)
+  return own?.cell && twinOf(findings, own) ? depositOf(own.cell) : undefined
+}
+
 /**
  * Takes this replica's duplicate deposits back by a backed withdrawal. The withdrawal and the note in the operation
  * cell are one atomic batch, and only the replica that made the deposit ever writes them, so a deposit is taken back at
@@ -37,13 +55,30 @@ export interface TakeBackPorts {
 export class TakeBack {
   constructor(private readonly ports: TakeBackPorts) {}
 
+  /**
+   * Withholds the rights of this replica's deposit if it is to be taken back, so that nobody spends them first.
+   * Returns the function that releases them.
+   */
+  hold(place: OperationPlace, findings: Findings): (() => void) | undefined {
+    const { partition, storage } = place
+    const deposit = duplicateDeposit(partition, findings)
+    const entry = deposit && this.itemEntry(place, deposit.item)
+    if (!deposit || entry === undefined) return undefined
+    const driver = this.ports.withdrawals(partition)
+    const { deposits } = driver.escrow.withheld
+    const held = { storage, item: partition.table.keyOf(entry) }
+    const amount = narrowQuantity(deposit.amount)
+    deposits.add(held, 'duplicate', amount)
+    return () => {
+      deposits.remove(held, 'duplicate', amount)
+      if (this.ports.host.isWritable) driver.freed(held)
+    }
+  }
+
   /** Returns this replica's deposit and the earlier one that stays, if the former can be taken back now. */
   due({ partition }: OperationPlace, findings: Findings) {
     if (!this.ports.canWrite(partition)) return undefined
-    const { ownReplica } = partition
-    const own = findings.standing.find(
-      ({ cell, origin }) => origin === ownReplica.replica && cell?.writer === ownReplica,
-    )
+    const own = ownApplication(partition, findings)
     const twin = own && twinOf(findings, own)?.cell
     // While a replica's cells are still arriving, its operation cell may be here without the deposit.
     if (own?.cell?.number === undefined || twin?.number === undefined || !isComplete(twin.writer))
@@ -55,10 +90,10 @@ export class TakeBack {
 
   /**
    * Makes one attempt, and resolves to whether it made the write. Unless `isLastChance`, it writes nothing while
-   * there are items whose rights may yet arrive.
+   * there are items whose rights may yet arrive. `onWritten` is called in the turn of the write.
    * @throws what `Receipt.reached` and `Storage.take` throw
    */
-  async attempt(place: OperationPlace, isLastChance: boolean): Promise<boolean> {
+  async attempt(place: OperationPlace, isLastChance: boolean, onWritten: () => void): Promise<boolean> {
     const { host, withdrawals } = this.ports
     const { partition } = place
     const first = this.due(place, examine(place))
@@ -69,9 +104,13 @@ export class TakeBack {
     const entry = this.itemEntry(place, first.item)
     const items = entry === undefined ? [] : [{ entry, amount: narrowQuantity(first.amount) }]
     const group = await withdrawals(partition).acquisitions.acquire(
-      { items, acceptsFewer: true },
+      { items, acceptsFewer: true, spender: TAKING_BACK },
       { timeoutMs: WAIT_MS, signal: undefined },
-      () => this.write(place, isLastChance),
+      () => {
+        const written = this.write(place, isLastChance)
+        if (written) onWritten()
+        return written
+      },
     )
     await group?.durable.waitOut()
     return group !== undefined
@@ -85,7 +124,8 @@ export class TakeBack {
     const { operationId, partition, storage } = place
     const driver = withdrawals(partition)
     const entry = this.itemEntry(place, due.item)
-    const amount = entry === undefined ? 0 : narrowQuantity(lesser(due.amount, driver.takeable(entry)))
+    const amount =
+      entry === undefined ? 0 : narrowQuantity(lesser(due.amount, driver.takeable(entry, TAKING_BACK)))
     const isAllThereIs = knowsRenames() && (entry === undefined || amount >= driver.entries.total(entry))
     if (amount < due.amount && !isAllThereIs && !isLastChance) return undefined
 
@@ -94,7 +134,7 @@ export class TakeBack {
       partition.own.batch([note])
       return host.groupOf(partition)
     }
-    if (!driver.escrow.tryWithdraw(entry, amount, () => note)) return undefined
+    if (!driver.escrow.tryWithdraw(entry, amount, () => note, TAKING_BACK)) return undefined
     host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     const taken = {

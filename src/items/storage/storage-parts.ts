@@ -25,6 +25,8 @@ export interface PartitionParts {
   /** As `Keepers.played`. */
   readonly played: (entry: EntryRow, taken: number, ending: AbortSignal) => void
   readonly operations: IdempotencyStore
+  /** Keeps everybody from spending a deposit under an operation id until it is known not to be a duplicate. */
+  readonly holdUntilChecked: (entry: EntryRow, amount: number | bigint) => void
   readonly settings: ItemSettings
   readonly search: SearchIndex
   /** The present limits of a storage in the same partition. */

@@ -1,15 +1,21 @@
+import { isOlderVersion } from '../../base/util/older-version.js'
 import { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
+import { exchangesDeltas } from './create-withdrawal-drivers.js'
 import type { NodeParts } from './node-parts.js'
+
+/** An earlier release ignores the checks of deposits. */
+const CHECKS_SINCE_VERSION = '1.0.0'
 
 /** Watches for operation ids that took effect twice, and reports them in the log and as `duplicateOperation`. */
 export function createDuplicateWatch(
   parts: NodeParts,
   host: StorageHost,
   withdrawals: WithdrawalDrivers,
+  versionOf: (server: string) => string | undefined,
 ): DuplicateWatch {
-  const { config, durableState, emitter, knowsRenames, recorder } = parts
+  const { config, durableState, emitter, gossip, knowsRenames, recorder, view } = parts
   const watch = new DuplicateWatch({
     host,
     recorder,
@@ -19,6 +25,16 @@ export function createDuplicateWatch(
     runningTime: durableState.runningTime,
     operationRetentionMs: config.operationRetentionMs,
     withdrawals: (partition) => withdrawals.of(partition),
+    serversToAsk: (partition) =>
+      view.knownServers(partition.name).filter((server) => {
+        if (server === config.serverId || !view.isHeard(server) || !gossip.linkTo(server)) return false
+        const knowsChecks = !isOlderVersion(versionOf(server) ?? CHECKS_SINCE_VERSION, CHECKS_SINCE_VERSION)
+        return knowsChecks && exchangesDeltas(parts, partition, server)
+      }),
+    send(server, message) {
+      gossip.sendAhead(server)
+      gossip.linkTo(server)?.sendControl(message)
+    },
     canWrite: ({ takes }) =>
       takes === 'everything' && host.isWritable && !durableState.committer.numberingHeld,
     announce(duplicate) {

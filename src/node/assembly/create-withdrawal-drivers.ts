@@ -133,7 +133,7 @@ function progressOf(parts: NodeParts, server: string): KeeperProgress {
   return progress
 }
 
-function exchangesDeltas({ gossip, view }: NodeParts, { name }: Partition, server: string): boolean {
+export function exchangesDeltas({ gossip, view }: NodeParts, { name }: Partition, server: string): boolean {
   if (name === SHARED_PARTITION) return true
   const isHost = (other: string) => view.isKnown(other, name)
   // A former host that still holds rights must be asked, because that makes it fetch the world again.

@@ -49,6 +49,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
     onAuditMessage: (server, type, tuple) => core.auditor.receive(server, type, tuple),
     onSaveMessage: (server, type, tuple) => core.saves.receive(server, type, tuple),
     onStoreMessage: (server, type, tuple) => core.saves.admission.tokenService.receive(server, type, tuple),
+    onDepositMessage: (server, type, tuple) => core.duplicates.checks.receive(server, type, tuple),
     onHoldMessage: (server, type, tuple) => core.meshHold.receive(server, type, tuple),
     knownServers: (partition) => core.view.knownServers(partition),
     admissionOf: (server) => core.view.admissionOf(server),

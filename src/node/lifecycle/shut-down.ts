@@ -11,6 +11,7 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { LineSender } from '../../history/line-sender.js'
 import type { Keepers } from '../../items/keepers/keepers.js'
 import type { Consistency } from '../../items/levels/consistency.js'
+import type { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { TransferRunner } from '../../items/transfers/transfer-runner.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
@@ -39,6 +40,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly consistency: Consistency
   readonly departedNames: DepartedNames
   readonly disposableServers: DisposableServers
+  readonly duplicates: DuplicateWatch
   readonly events: EventParts
   readonly freshness: StoreFreshness
   readonly garbageCollector: GarbageCollector
@@ -99,6 +101,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
   if (awaitsNumbering(core)) await untilNumbering(core)
+  if (core.duplicates.isSettling) await core.duplicates.settle()
   let unfinished = staysBecause
   if (options.depart && unfinished === undefined && durableState.partitions.worlds().length > 0)
     unfinished = await handOverWorlds(core)
@@ -119,6 +122,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     core.freshness,
     core.departedNames,
     core.disposableServers,
+    core.duplicates,
     core.writerIdentity,
     core.keepers,
   ])

@@ -12,6 +12,7 @@ import { type AuditAnswer, answerFromTuple, answerToTuple } from '../../../src/a
 import { encodeMessage } from '../../../src/base/codec/encode.js'
 import { decodeTuple } from '../../../src/base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../src/base/codec/wire-value.js'
+import * as check from '../../../src/items/retries/core/check-messages.js'
 import * as trust from '../../../src/mesh/trust/core/entries.js'
 import * as hold from '../../../src/saves/hold/core/hold-messages.js'
 
@@ -255,6 +256,24 @@ t.test('the stored entries of trust keep their bytes', async (t) => {
       '86025820070707070707070707070707070707070707070707070707070707070707070703046162f4',
     ],
   ])
+})
+
+t.test('the checks of deposits keep their bytes', async (t) => {
+  const request = { partition: 'p', asker: 'a@1' }
+  const answer = { ...request, seen: 7, replica: 'b@2', written: 8 }
+  checkBytes(
+    t,
+    (value: check.CheckRequest) => encodeMessage(check.requestToTuple(value)),
+    (bytes) => check.requestFromTuple(decodeTuple(bytes)),
+    [[request, '831833617063614031']],
+  )
+  checkBytes(
+    t,
+    (value: check.CheckAnswer) => encodeMessage(check.answerToTuple(value)),
+    (bytes) => check.answerFromTuple(decodeTuple(bytes)),
+    [[answer, '861834617063614031076362403208']],
+  )
+  t.throws(() => check.answerFromTuple(check.answerToTuple(answer).with(3, -1)), /depositAnswer.seen/)
 })
 
 t.test('the tuples of earlier and later releases are read, and malformed ones are refused', async (t) => {

@@ -138,6 +138,7 @@ t.test('a deposit is taken back with borrowed rights, and a shortfall stays', as
   vaultOf(a).deposit(DIAMOND, 64, ORDER)
   await mesh.pass(10)
   vaultOf(b).deposit(DIAMOND, 64, ORDER)
+  await mesh.pass(5_000)
   t.ok(vaultOf(a).tryWithdraw(DIAMOND, 140))
   t.ok(vaultOf(b).tryWithdraw(DIAMOND, 164))
   await heal()

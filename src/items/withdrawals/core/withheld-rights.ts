@@ -7,9 +7,10 @@ import { addQuantities, subtractQuantities } from '../../../state/model/quantity
 import { lesser, notNegative, type Quantity } from '../../../state/model/rights.js'
 import type { EntryRow } from '../../../state/model/rows.js'
 import type { Partition } from '../../../state/partition/partition.js'
+import { HeldDeposits, type HoldReason, TAKING_BACK } from './held-deposits.js'
 import type { ItemEntries } from './item-entries.js'
 
-/** Rights that a server withholds until the saves of its sessions are stored. */
+/** Rights that a server withholds until the saves of its sessions are stored, or its deposits under operation ids are checked. */
 export interface Unsaved {
   readonly amount: Quantity
   /** The part whose saves are known to fail. */
@@ -19,8 +20,13 @@ export interface Unsaved {
 export const NOTHING_UNSAVED: Unsaved = { amount: 0, failing: 0 }
 const NO_INSERTIONS: readonly ItemInsertions[] = []
 
-/** Applies the unsaved insertions of this server's sessions to the rights in one partition. A `spender` is the key of the scope that wants to withdraw. */
+/**
+ * Applies the unsaved insertions of this server's sessions, and its held deposits, to the rights in one partition. A `spender` is the key of
+ * the scope that wants to withdraw.
+ */
 export class WithheldRights {
+  readonly deposits = new HeldDeposits()
+
   constructor(
     private readonly partition: Partition,
     private readonly entries: ItemEntries,
@@ -33,8 +39,8 @@ export class WithheldRights {
    */
   from(entry: EntryRow, spender?: string): Quantity {
     const found = this.insertionsOf(entry)
-    if (found.length === 0) return 0
-    let all: Quantity = 0
+    if (found.length === 0 && this.deposits.isEmpty) return 0
+    let all = spender === TAKING_BACK ? this.held(entry, 'unchecked') : this.allHeld(entry)
     let own: Quantity = 0
     for (const { byScope, sum } of found) {
       all = addQuantities(all, sum)
@@ -62,8 +68,9 @@ export class WithheldRights {
     return { amount, failing: lesser(failing, amount) }
   }
 
-  /** Asks for the saves that would free `lacking` rights, oldest first. */
+  /** Asks for the checks and the saves that would free `lacking` rights, oldest first. */
   hasten(entry: EntryRow, lacking: Quantity, isUrgent: boolean, spender?: string): void {
+    if (lacking > 0 && this.held(entry, 'unchecked') > 0) this.deposits.onWanted()
     this.askSaves(entry, lacking, isUrgent ? 'awaited' : 'polled', spender)
   }
 
@@ -85,6 +92,23 @@ export class WithheldRights {
     const withheld = this.from(entry)
     if (addQuantities(withheld, withheld) > this.entries.total(entry))
       this.askSaves(entry, withheld, 'blocking')
+  }
+
+  /** The amount of the deposits that are held, for either reason. */
+  allHeld(entry: EntryRow): Quantity {
+    return addQuantities(this.held(entry, 'unchecked'), this.held(entry, 'duplicate'))
+  }
+
+  private held(entry: EntryRow, reason: HoldReason): Quantity {
+    const { deposits, entries } = this
+    if (deposits.isEmpty) return 0
+    const { table } = this.partition
+    const storage = table.namespaceOf(entry).name
+    if (!deposits.concern(storage)) return 0
+    let amount: Quantity = 0
+    for (const each of [entry, ...entries.former(entry)])
+      amount = addQuantities(amount, deposits.of({ storage, item: table.keyOf(each) })?.[reason] ?? 0)
+    return amount
   }
 
   /** There are several only while the storage also has the item in the notation of an earlier version, or a rename is in doubt. */

@@ -1,0 +1,117 @@
+import t from 'tap'
+import { MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import { meshAfter } from '../virtual-mesh.js'
+
+const KEY = 'minecraft:key'
+const VOTE = { operationId: 'vote' }
+const mailboxOf = (node: MeshNode) => node.storage('mailbox')
+const collect = async (node: MeshNode) => (await mailboxOf(node).take(KEY, 100)).amount
+
+for (const [way, options] of [
+  ['links', () => ({})],
+  ['a backend', () => ({ backend: new MemoryBackend() })],
+] as const)
+  for (const verb of ['deposit', 'insert'] as const)
+    t.test(
+      `one ${verb} on three servers pays once over ${way}, although players take at once on all`,
+      async (t) => {
+        const { mesh, nodes } = await meshAfter(t, 8_000, 'abc', options())
+        for (const node of nodes) mailboxOf(node)[verb](KEY, 2, VOTE)
+        const amounts = await mesh.passUntil(Promise.all(nodes.map(collect)))
+        t.equal(
+          amounts.reduce((sum, amount) => sum + amount),
+          2n,
+        )
+        await mesh.pass(2_000)
+        for (const node of nodes) t.same([mailboxOf(node).quantity(KEY), node.duplicates.list()], [0n, []])
+      },
+    )
+
+t.test('only the deposit is withheld, and only until its check has ended', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  const mailbox = mailboxOf(nodes[0])
+  mailbox.deposit(KEY, 3)
+  mailbox.deposit(KEY, 2, VOTE)
+  t.equal(mailbox.quantity(KEY), 5n)
+  t.ok(mailbox.tryWithdraw(KEY, 3), 'the other items are free')
+  await mesh.pass(1_000)
+  t.ok(mailbox.tryWithdraw(KEY, 2), 'the check has ended although nobody waited for it')
+  mailbox.deposit(KEY, 1, { operationId: 'next' })
+  t.notOk(mailbox.tryWithdraw(KEY, 1))
+})
+
+t.test('a server with nobody in reach withholds nothing', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  for (const other of 'bc') mesh.cut('a', other)
+  await mesh.pass(30_000)
+  mailboxOf(nodes[0]).deposit(KEY, 2, VOTE)
+  t.ok(mailboxOf(nodes[0]).tryWithdraw(KEY, 2))
+})
+
+t.test('a server that has just been cut off does not keep a take from the items', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  const [a, b] = nodes
+  for (const other of 'ab') mesh.cut('c', other)
+  for (const node of [a, b]) mailboxOf(node).deposit(KEY, 2, VOTE)
+  t.equal(await mesh.passUntil(collect(a)), 2n)
+  await mesh.pass(10_000)
+  t.equal(await mesh.passUntil(collect(b)), 0n, 'and the others still agree on one deposit')
+})
+
+t.test('a duplicate stays withheld while no majority lets its server take it back', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abcde')
+  const [a, b] = nodes
+  for (const name of 'cde') mesh.crash(name)
+  await mesh.pass(20_000)
+  for (const node of [a, b]) mailboxOf(node).deposit(KEY, 2, VOTE)
+  await mesh.pass(10_000)
+  t.equal((await mesh.passUntil(collect(a))) + (await mesh.passUntil(collect(b))), 2n)
+  const [duplicate] = b.duplicates.list()
+  b.duplicates.resolve(duplicate!)
+  await mesh.pass(2_000)
+  t.equal(await mesh.passUntil(collect(b)), 2n, 'until an operator lets it stand')
+})
+
+t.test('the earlier deposit of a server that has just restarted is waited for', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  const [a, , c] = nodes
+  await mesh.passUntil(c.stop())
+  const restarted = await mesh.start('c')
+  await mesh.pass(500)
+  t.ok(coreOf(restarted).durableState.committer.numberingHeld, 'it cannot send its writes yet')
+  mailboxOf(restarted).deposit(KEY, 2, VOTE)
+  await mesh.pass(10)
+  mailboxOf(a).deposit(KEY, 2, VOTE)
+  const [here, there] = await mesh.passUntil(Promise.all([collect(a), collect(restarted)]))
+  await mesh.pass(5_000)
+  t.same([here + there, mailboxOf(a).quantity(KEY), a.duplicates.list()], [2n, 0n, []])
+})
+
+t.test(
+  'a server that stops right after its duplicate keeps it from the keeper, and takes it back later',
+  async (t) => {
+    const { mesh, nodes } = await meshAfter(t, 0, 'abc')
+    const [a, , c] = nodes
+    await mesh.start('keeper', { keeper: true })
+    await mesh.pass(10_000)
+    for (const node of [a, c]) mailboxOf(node).deposit(KEY, 2, VOTE)
+    await mesh.passUntil(c.stop())
+    await mesh.pass(2_000)
+    t.equal(await mesh.passUntil(collect(a)), 2n)
+    await mesh.start('c')
+    await mesh.pass(1_000)
+    t.equal(await mesh.passUntil(collect(a)), 0n)
+    await mesh.pass(10_000)
+    t.same([mailboxOf(a).quantity(KEY), a.duplicates.list()], [0n, []])
+  },
+)
+
+t.test('a server that leaves right after its duplicate takes it back first', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abcd')
+  const [a, , c] = nodes
+  for (const node of [a, c]) mailboxOf(node).deposit(KEY, 2, VOTE)
+  await mesh.passUntil(c.stop({ depart: true }))
+  await mesh.pass(2_000)
+  t.same([mailboxOf(a).quantity(KEY), a.duplicates.list()], [2n, []])
+})
