@@ -1,9 +1,8 @@
 import { MemoryBackend } from '../../backends/memory/memory-backend.js'
 import { BackendUnreachableError, ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
+import { providerAccess } from '../access/provider.js'
 import { checkOptions, type MeshNodeOptions } from '../config/config.js'
-import { coreOf } from '../internals.js'
-import { awaitFirstLoad } from '../lifecycle/first-load.js'
 import { MeshNode } from '../mesh-node.js'
 import { MeshSyncProvider, type NodeSource, type ProviderDefaults } from './mesh-sync-provider.js'
 import {
@@ -55,7 +54,7 @@ export function partsOfProvider(given: SyncConfig): [NodeSource, ProviderDefault
 async function open(options: MeshNodeOptions): Promise<MeshNode> {
   const node = await MeshNode.start(options)
   try {
-    await awaitFirstLoad(coreOf(node))
+    await providerAccess(node).awaitFirstLoad()
     return node
   } catch (error) {
     await node.stop()
@@ -66,7 +65,7 @@ async function open(options: MeshNodeOptions): Promise<MeshNode> {
 /** `mayForget` says that the program has asked for memory alone, or has no backend to rely on. */
 async function close(node: MeshNode, mayForget: boolean): Promise<void> {
   await node.stop()
-  const { droppedWrites } = coreOf(node)
+  const droppedWrites = providerAccess(node).droppedWrites()
   if (droppedWrites > 0 && !mayForget)
     throw new BackendUnreachableError(
       `disconnect: the node has stopped, and its backend has not confirmed ${droppedWrites} of its writes, which may be lost. Give the node a dataDir, which keeps them until the backend is back`,
