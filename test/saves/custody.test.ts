@@ -96,3 +96,35 @@ t.test('an inventory may pass to another state, but is not saved in two', async 
   await until(Promise.all([ann.session.save(), bob.session.save()]))
   t.same(await stored('ann', 'bob'), [100, 100])
 })
+
+t.test(
+  'an apply that replaces the counts is refused before the starter kit can be banked again',
+  async (t) => {
+    const { until, zone } = await world(t)
+    const store = memorySaves().of('cy')
+    const open = () => {
+      let hero = { bag: { [GEM]: 5 }, steps: 0 }
+      const apply = (saved: typeof hero | undefined) => {
+        hero = saved ?? hero
+      }
+      const { inventory } = plainInventory(hero.bag)
+      const game = { inventory, apply, snapshot: () => ({ ...hero, bag: { ...hero.bag } }) }
+      return until(zone.node.saves.open({ player: 'cy' }, { ...store, ...game, onlyMeshStore: false }))
+    }
+    const first = await open()
+    first.storage('bank').insertAll()
+    await until(first.close())
+    await t.rejects(open(), { code: 'INVALID_ARGUMENT', message: /lacks the items of the inventory/ })
+    t.equal(zone.node.storage('bank').quantity(GEM), 5n)
+  },
+)
+
+t.test('an inventory that toJSON leaves out fails the first save in which it has items', async (t) => {
+  const { ann, until } = await world(t)
+  Object.defineProperty(ann.state, 'toJSON', { value: () => ({ bag: ann.state.bag }) })
+  await until(ann.session.save())
+  ann.state.bag[GEM] = 60
+  ann.state.gear[GEM] = 40
+  await t.rejects(until(ann.session.save()), { message: /lacks the items of the inventory "gear"/ })
+  t.same([ann.state.bag, ann.state.gear], [{ [GEM]: 60 }, { [GEM]: 40 }])
+})

@@ -227,7 +227,7 @@ t.test(
     await t.rejects(shop.take(CASH, 1), rule)
     t.throws(() => shop.insert(CASH, 1), rule)
     t.equal((await shop.take(ORE, 1)).amount, 1n, 'other items still move')
-    inventory.extract = () => Number(t.fail('the payment was touched'))
+    const extractions = t.capture(inventory, 'extract', inventory.extract)
     await t.rejects(
       shop.trade([
         { item: ORE, insert: 1 },
@@ -235,7 +235,7 @@ t.test(
       ]),
       rule,
     )
-    t.equal(inventory.cents, 100)
+    t.same([extractions(), inventory.cents], [[], 100], 'the payment was not touched')
   },
 )
 

@@ -22,6 +22,7 @@ import { holderOf } from './holder.js'
 import { InventoryChanges } from './inventory-changes.js'
 import { hasNamespace, provideItemNames } from './item-names.js'
 import { SavedStock } from './saved-stock.js'
+import { isIgnored, type ProbedState } from './state-probe.js'
 
 /** The game does not report changes of its inventory, so open debts are tried again at this interval. */
 const SETTLE_EVERY_MS = 1_000
@@ -45,6 +46,8 @@ export class SessionInventory {
   private readonly owed = new Map<string, SaveDebt>()
   /** The counter of each container, for as long as the game keeps the container. */
   private readonly counters = new WeakMap<Container<Amount>, ContainerCounter>()
+  /** The containers that are known to be part of the saved state. */
+  private readonly proven = new WeakSet<Container<Amount>>()
   private timer: Timer | undefined
   /** Whether a move is under way, so that a container and its storage may disagree. */
   isMoving = false
@@ -129,6 +132,19 @@ export class SessionInventory {
       const tallies = this.count()
       this.custody.renew()
       return new SavedStock(tallies)
+    })
+  }
+
+  /** Returns the name of a container whose items the state lacks. Each is probed once, when it first has items. */
+  findIgnored({ tallies }: SavedStock, state: ProbedState): string | undefined {
+    return withOneLookup(this.containers, () => {
+      for (const [by, { kinds }] of tallies) {
+        const container = this.containerOf(by)!
+        if (this.proven.has(container) || ![...kinds.values()].some(({ count = 0n }) => count > 0n)) continue
+        if (isIgnored(container, state)) return by ?? this.defaultName
+        this.proven.add(container)
+      }
+      return undefined
     })
   }
 

@@ -344,6 +344,14 @@ export class SessionSnapshots {
       throw new InvalidArgumentError(
         `not saved, because the inventory of ${this.session.key} has changed and ${termsOf(this.options).snapshot} has not; ${termsOf(this.options).remedyOfIgnoredItems}`,
       )
+    // A probe costs two serialisations for each container, which is too much for the hundreds in a chunk.
+    const ignored =
+      'player' in this.session.scope &&
+      inventory.findIgnored(now.stock, { state, asJson: () => this.stateAsJson() })
+    if (ignored)
+      throw new InvalidArgumentError(
+        `not saved, because ${termsOf(this.options).snapshot} of ${this.session.key} lacks the items of the inventory ${JSON.stringify(ignored)}; ${termsOf(this.options).remedyOfIgnoredItems}`,
+      )
     this.previous = now
     return now.stock
   }
