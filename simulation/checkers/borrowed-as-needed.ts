@@ -7,6 +7,7 @@ import type { Partition } from '../../src/state/partition/partition.js'
 import type { Run } from '../run/run.js'
 import { naiveGrant, naiveRights } from '../withdrawals/naive-rights.js'
 import { namesOf } from '../withdrawals/names-of.js'
+import { neededForUndo } from '../withdrawals/needed-for-undo.js'
 import type { Checker } from './checker.js'
 
 /** The clock of the server may be this much faster. */
@@ -25,7 +26,7 @@ interface Request {
 
 /**
  * A server's open requests for its debts, which outrank all others, together ask for no more than it owes (W17). The
- * debt is counted from the cells.
+ * debt is counted from the cells, and the undo log bounds the unsaved insertions that hide a part of it.
  */
 export function borrowedAsNeeded(run: Run): Checker {
   const open = new Map<string, Map<string, Request>>()
@@ -84,7 +85,7 @@ function owed(
   node: MeshNode,
   { item, partition, receiver, storage }: ProbeEvents['rightsRequested'],
 ): bigint {
-  let sum = 0n
+  let sum = neededForUndo(inspect(node), { item, partition, storage }).most
   for (const name of namesOf(node, item)) {
     for (const [replica, held] of naiveRights(inspect(node).partitions.get(partition)!, storage, name)) {
       if (held < 0n && serverOfReplica(replica) === serverOfReplica(receiver)) sum -= held

@@ -1,5 +1,7 @@
 import { serverOfReplica } from '../../src/base/model/identity.js'
+import { partitionOfWorld, SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
 import { SILENT_LINK_MS } from '../../src/mesh/link/open-link.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { MemberStatus } from '../../src/node/status/member-status.js'
 import { isUndecided } from '../../src/state/partition/provisional.js'
@@ -122,8 +124,9 @@ async function phases(run: Run): Promise<void> {
   // A disk may still work on writes from when it was slow, and others learn of these only once they are durable.
   // Requests that cannot succeed end with an error within that time.
   await converge(run, all, 'a healed mesh', () => run.openQuestions().length === 0)
-  await settle(run)
+  await settle(run, (place) => hasUnsavedInsertion(run, place))
   await asked(run, 'finish')
+  if (!run.over && run.members.some((member) => whyNotSettled(member))) await settle(run)
   await audited(run, (ms, done) => observed(run, ms, done))
   await freed(run, (ms, done) => observed(run, ms, done))
   if (workload?.rest !== undefined) {
@@ -194,14 +197,14 @@ async function converge(
 
 /**
  * No withdrawal stays provisional for ever (W9), and no rights stay with former replicas (F4). Then all servers agree
- * again.
+ * again. A withdrawal that `mayWait` is left to a later call, once the workload has loaded its saves.
  */
-async function settle(run: Run): Promise<void> {
+async function settle(run: Run, mayWait?: MayWait): Promise<void> {
   const { members } = run
   let open: string | undefined
   let unclaimed: string | undefined
   await observed(run, SETTLE_MS, () => {
-    open = members.map(whyNotSettled).find((found) => found !== undefined)
+    open = members.map((member) => whyNotSettled(member, mayWait)).find((found) => found !== undefined)
     unclaimed = members.map(({ node }) => node && whyNotClaimed(node)).find((found) => found !== undefined)
     return open === undefined && unclaimed === undefined
   })
@@ -215,10 +218,18 @@ async function settle(run: Run): Promise<void> {
   await converge(run, all, 'a settled mesh')
 }
 
-function whyNotSettled({ name, node }: Server<MeshNode>): string | undefined {
-  for (const { withdrawal } of node === undefined ? [] : provisionalsOf(node)) {
+type MayWait = (place: { partition: string; storage: string; item: string }) => boolean
+
+/** Such an insertion can decide a withdrawal only when its save has been stored or loaded (W27). */
+function hasUnsavedInsertion(run: Run, place: Parameters<MayWait>[0]): boolean {
+  return run.members.some(({ node }) => node && coreOf(node).durableState.checkpoints.insertions?.of(place))
+}
+
+function whyNotSettled({ name, node }: Server<MeshNode>, mayWait?: MayWait): string | undefined {
+  for (const { withdrawal, world } of node === undefined ? [] : provisionalsOf(node)) {
     const { amount, id, item, replica, state, storage } = withdrawal
-    if (isUndecided(state))
+    const partition = world === undefined ? SHARED_PARTITION : partitionOfWorld(world)
+    if (isUndecided(state) && !mayWait?.({ partition, storage, item }))
       return `${id} by ${replica}, ${amount} ${item} in ${storage}, is ${state} on ${name}`
   }
   return undefined

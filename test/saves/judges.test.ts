@@ -55,12 +55,15 @@ t.test('judgeMark: the next step in the life of a mark', async (t) => {
     hasRemoteSession: false,
     isDurablyFinalised: false,
     undecidedWithdrawal: undefined,
+    hasUnsavedInsertion: false,
   }
   const undecidedWithdrawal = { id: 'w1', state: 'parked' }
   const waits = { status: 'busy', detail: 'its provisional withdrawal w1 is still parked' }
   for (const [facts, verdict] of [
     [{}, 'undo-and-finalise'],
     [{ undecidedWithdrawal }, waits],
+    [{ undecidedWithdrawal, hasUnsavedInsertion: true }, 'undo'],
+    [{ hasUnsavedInsertion: true }, 'undo-and-finalise'],
     [{ hasUnfencedSuccessor: true }, { status: 'unfenced' }],
     [{ hasUnfencedSuccessor: true, isDurablyFinalised: true }, { status: 'unfenced' }],
     [{ hasUnfencedSuccessor: true, isClaimable: true }, 'undo-and-finalise'],

@@ -26,6 +26,7 @@ export interface MarkLogFacts {
   readonly hasRemoteSession: boolean
   readonly isDurablyFinalised: boolean
   readonly undecidedWithdrawal: { readonly id: string; readonly state: string } | undefined
+  readonly hasUnsavedInsertion: boolean
 }
 
 export const UNDOING = busy('it is undoing the operations since the save')
@@ -47,17 +48,18 @@ export function judgeScope({
 
 /**
  * Decides whether the mark has yet to be undone and finalised, whether its corrections can be sent, or why neither is
- * possible now.
+ * possible now. An undecided withdrawal may wait for the scope's own unsaved insertion, so the undo cannot wait for it.
  */
-export function judgeMark(mark: MarkLogFacts): 'undo-and-finalise' | 'send-corrections' | NotDone {
+export function judgeMark(mark: MarkLogFacts): 'undo' | 'undo-and-finalise' | 'send-corrections' | NotDone {
   // The player may have left the requesting server and come back here. This game would then keep the moves that are undone.
   if (mark.hasUnfencedSuccessor && !mark.isClaimable) return { status: 'unfenced' }
   // A game in another process may be opening the same save here. Finalising once more ends its session.
   if (mark.isDurablyFinalised && (mark.isClaimable || !mark.hasRemoteSession)) return 'send-corrections'
   const withdrawal = mark.undecidedWithdrawal
-  return withdrawal
-    ? busy(`its provisional withdrawal ${withdrawal.id} is still ${withdrawal.state}`)
-    : 'undo-and-finalise'
+  if (!withdrawal) return 'undo-and-finalise'
+  return mark.hasUnsavedInsertion
+    ? 'undo'
+    : busy(`its provisional withdrawal ${withdrawal.id} is still ${withdrawal.state}`)
 }
 
 export function busy(detail: string): NotDone {

@@ -273,14 +273,16 @@ export class SaveOwner {
       hasRemoteSession: remote !== undefined,
       isDurablyFinalised: this.durablyFinalised.has(mark),
       undecidedWithdrawal: unfinishedWithdrawals(scope).find(({ state }) => isUndecided(state)),
+      hasUnsavedInsertion: log.insertions?.has(scope) === true,
     })
     if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
-    if (verdict !== 'undo-and-finalise') return verdict
+    if (typeof verdict !== 'string') return verdict
 
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     this.running.add(scope)
-    this.finalise(save, mark)
+    const undoing = verdict === 'undo' ? this.undoSince(checkpoint, 0) : this.finalise(save, mark)
+    undoing
       .catch((error: unknown) =>
         this.parts.logger.warn({ scope, error }, 'the reconciliation of a save was interrupted'),
       )
@@ -288,23 +290,22 @@ export class SaveOwner {
     return UNDOING
   }
 
+  private async undoSince(checkpoint: MarkFacts, waitMs: number): ReturnType<typeof undoToMark> {
+    const { acknowledge, host, unfinishedWithdrawals } = this.parts
+    await this.undoDeals(checkpoint)
+    // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
+    for (const { id } of unfinishedWithdrawals(checkpoint.scope)) acknowledge(id)
+    // A server that has waited for its peers in vain has nobody to borrow from.
+    const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? waitMs : 0)
+    return undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs)
+  }
+
   private async finalise(save: SaveMark, mark: Mark): Promise<void> {
     const { checkpoint } = save
-    const { acknowledge, freedIds, host, journal, log, partition, unfinishedWithdrawals, whenDurable } =
-      this.parts
+    const { freedIds, journal, log, partition, whenDurable } = this.parts
     const { scope } = checkpoint
     if (mark.kind !== 'finalised') {
-      await this.undoDeals(checkpoint)
-      // The game can no longer take these items back itself. Acknowledging enters them in the log as corrections.
-      for (const { id } of unfinishedWithdrawals(scope)) acknowledge(id)
-      // A server that has waited for its peers in vain has nobody to borrow from.
-      const untilMs = host.environment.clock.monotonicMs() + (this.parts.isCertain() ? UNDO_BORROW_MS : 0)
-      const { operations, outcomeOf } = await undoToMark(
-        this.parts,
-        checkpoint,
-        new Decisions('undo'),
-        untilMs,
-      )
+      const { operations, outcomeOf } = await this.undoSince(checkpoint, UNDO_BORROW_MS)
       this.reportInsertions(scope, operations)
       // A correction restores the items, but names no operation, so the game may repeat these too.
       await releaseIds(

@@ -91,3 +91,35 @@ for (const isRenamed of [false, true])
       t.equal(town.node.storage('guild').quantity(COIN), 0n)
     },
   )
+
+t.test('a withdrawal borrows rather than wait for a save that fails', async (t) => {
+  const { mesh, mule, zone, town } = await guild(t)
+  town.node.storage('guild').deposit(COIN, 10)
+  cheat(mule, 10)
+  await mesh.pass(1_000)
+  const taken = overdraw(zone, 10)
+  await mesh.pass(1_000)
+  t.same(taken, { kind: 'provisional', state: 'confirmed' })
+})
+
+t.test('a save loads although its withdrawal waits for its own unsaved insertion', async (t) => {
+  const { database, launch, mesh, start, until } = network(t)
+  const [town, zone] = [await start('town'), await start('zone')]
+  const { session, state } = await until(zone.loadChunk('mine'))
+  await until(town.node.storage('guild').deposit(COIN, 10).reached('STRONG'))
+  await mesh.pass(3_000)
+  mesh.cut('town', 'zone')
+  await until(town.node.storage('guild').withdraw(COIN, 10))
+  database.writeErrors.set('mine', new Error('away'))
+  zone.node.storage('guild').withdrawNow(COIN, 10, { mode: 'optimistic', scope: session.scope })
+  state.bag[COIN] = 10
+  await until(session.storage('guild').insert(COIN, 10).durable)
+
+  mesh.crash('zone')
+  mesh.heal()
+  database.writeErrors.clear()
+  await launch('zone')
+  const loaded = await until(town.loadChunk('mine'))
+  t.same([loaded.state.bag[COIN] ?? 0, loaded.session.debts], [0, []])
+  t.equal(town.node.storage('guild').quantity(COIN), 0n)
+})

@@ -121,12 +121,20 @@ export class Debts {
     return lesser(missing, this.ownUndecided(entry))
   }
 
-  /** Sums `missing` over all names of the item. A surplus under a former name counts only once it has been moved. */
+  /**
+   * Sums `missing` over all names of the item. A surplus under a former name counts only once it has been moved. Unsaved
+   * insertions do not count at all, because their saves may take long.
+   */
   missingInAll(entry: EntryRow): Quantity {
+    const formerNames = this.entries.former(entry)
     let missing = this.missing(entry)
-    for (const former of this.entries.former(entry))
-      missing = addQuantities(missing, notNegative(this.missing(former)))
-    return missing
+    for (const former of formerNames) missing = addQuantities(missing, notNegative(this.missing(former)))
+    const inserted = this.withheld.inserted(entry)
+    if (inserted <= 0) return missing
+    let undecided: Quantity = 0
+    for (const each of [entry, ...formerNames])
+      for (const [, sum] of this.undecided(each)) undecided = addQuantities(undecided, sum)
+    return greater(missing, lesser(addQuantities(missing, inserted), undecided))
   }
 
   /**
