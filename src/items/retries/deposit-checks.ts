@@ -45,6 +45,7 @@ interface Checking {
   readonly held: HeldDeposits
   readonly deposits: UncheckedDeposits
   timer: Timer | undefined
+  isDueSoon: boolean
 }
 
 /** Withholds the rights of deposits under operation ids until `UncheckedDeposits` ends their check, and answers the checks of others. */
@@ -74,7 +75,7 @@ export class DepositChecks {
     if (this.checking.has(held)) return
     this.checking.set(held, checking)
     held.onWanted = () => this.hurry(checking)
-    this.advanceAfter(checking, 0)
+    this.advanceSoon(checking)
   }
 
   hurryAll(): void {
@@ -102,7 +103,7 @@ export class DepositChecks {
     for (const checking of this.checking.values()) {
       if (checking.partition.name !== answer.partition || checking.replica !== answer.asker) continue
       checking.deposits.answered(server, answer)
-      this.advanceAfter(checking, 0)
+      this.advanceSoon(checking)
     }
   }
 
@@ -125,25 +126,31 @@ export class DepositChecks {
       servers: () => (isCurrent() ? serversToAsk(partition) : []),
       hasWritesUpTo: (writer, number) => number === 0 || hasWritesUpTo(partition, writer, number),
     })
-    return { partition, replica, held, deposits, timer: undefined }
+    return { partition, replica, held, deposits, timer: undefined, isDueSoon: false }
   }
 
   private hurry(checking: Checking): void {
-    if (checking.deposits.hurry(this.nowMs())) this.advanceAfter(checking, 0)
+    if (checking.deposits.hurry(this.nowMs())) this.advanceSoon(checking)
   }
 
-  private advanceAfter(checking: Checking, delayMs: number): void {
-    if (this.checking.get(checking.held) !== checking) return
-    checking.timer?.cancel()
-    checking.timer = this.ports.host.environment.scheduler.after(delayMs, () => this.advance(checking))
+  private advanceSoon(checking: Checking): void {
+    if (checking.isDueSoon) return
+    checking.isDueSoon = true
+    this.ports.host.environment.scheduler.soon(() => {
+      checking.isDueSoon = false
+      this.advance(checking)
+    })
   }
 
   private advance(checking: Checking): void {
     const { deposits, held, partition, replica } = checking
+    if (this.checking.get(held) !== checking) return
+    const { scheduler } = this.ports.host.environment
     const nowMs = this.nowMs()
+    checking.timer?.cancel()
     const { begun, ended, nextAtMs, toAsk } = deposits.advance(nowMs)
     if (nextAtMs === undefined) this.checking.delete(held)
-    else this.advanceAfter(checking, nextAtMs - nowMs)
+    else checking.timer = scheduler.after(nextAtMs - nowMs, () => this.advance(checking))
     if (begun && !ended.includes(begun)) this.awaitNumber(checking, begun)
     for (const server of toAsk)
       this.ports.send(server, encodeMessage(requestToTuple({ partition: partition.name, asker: replica })))
@@ -158,7 +165,7 @@ export class DepositChecks {
       .then(
         ({ number }) => {
           checking.deposits.numbered(check, number)
-          this.advanceAfter(checking, 0)
+          this.advanceSoon(checking)
         },
         // A failed journal is reported to the callers of the deposits, and the check ends at its limit.
         () => undefined,

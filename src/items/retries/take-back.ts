@@ -1,8 +1,8 @@
 import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
-import { narrowQuantity } from '../../state/model/quantity.js'
-import { lesser } from '../../state/model/rights.js'
+import { addQuantities, narrowQuantity } from '../../state/model/quantity.js'
+import { lesser, notNegative, type Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import {
   type Application,
@@ -47,8 +47,15 @@ export function duplicateDeposit(partition: Partition, findings: Findings) {
   return own?.cell && twinOf(findings, own) ? depositOf(own.cell) : undefined
 }
 
+/** The item's quantity, with what provisional withdrawals have taken but may still lose. */
+function notYetGone(driver: WithdrawalDriver, entry: EntryRow): Quantity {
+  return driver
+    .undecided(entry)
+    .reduce((sum, { amount }) => addQuantities(sum, amount), driver.entries.total(entry))
+}
+
 /**
- * Takes this replica's duplicate deposits back by a backed withdrawal. The withdrawal and the note in the operation
+ * Takes this replica's duplicate deposits back with rights that it holds. The withdrawal and the note in the operation
  * cell are one atomic batch, and only the replica that made the deposit ever writes them, so a deposit is taken back at
  * most once (invariant W19). A later incarnation leaves the deposit alone, since it may have lost such a batch.
  */
@@ -125,8 +132,10 @@ export class TakeBack {
     const driver = withdrawals(partition)
     const entry = this.itemEntry(place, due.item)
     const amount =
-      entry === undefined ? 0 : narrowQuantity(lesser(due.amount, driver.takeable(entry, TAKING_BACK)))
-    const isAllThereIs = knowsRenames() && (entry === undefined || amount >= driver.entries.total(entry))
+      entry === undefined
+        ? 0
+        : narrowQuantity(notNegative(lesser(due.amount, driver.escrow.reversible(entry))))
+    const isAllThereIs = knowsRenames() && (entry === undefined || amount >= notYetGone(driver, entry))
     if (amount < due.amount && !isAllThereIs && !isLastChance) return undefined
 
     const note = this.note(place, due.cell, BigInt(amount))
@@ -134,7 +143,7 @@ export class TakeBack {
       partition.own.batch([note])
       return host.groupOf(partition)
     }
-    if (!driver.escrow.tryWithdraw(entry, amount, () => note, TAKING_BACK)) return undefined
+    partition.own.batch([{ entry, withdrawn: amount }, note])
     host.changedHere(partition, entry)
     const group = host.groupOf(partition)
     const taken = {

@@ -47,6 +47,7 @@ export function lockedItems(
   rights: ReadonlyMap<ReplicaId, Quantity>,
   reach: Reach,
   unsaved = 0n,
+  heldDeposits = 0n,
 ): LockedItems {
   const holdings = [...rights].map(([replica, held]) => ({
     replica,
@@ -74,24 +75,28 @@ export function lockedItems(
     amount,
     holders,
     ...(unsaved > 0n && { unsaved }),
-    message: describe(amount, holders, unsaved),
+    message: describe(amount, holders, unsaved, heldDeposits),
   })
 }
 
-export function describeUnsaved(amount: bigint): string {
-  return `${are(amount)} not saved yet`
+/** `held` is what this server withholds of deposits under operation ids, which count as unsaved too. */
+export function describeUnsaved(amount: bigint, held: bigint): string {
+  const deposits = held < amount ? held : amount
+  const parts = amount > deposits ? [`${are(amount - deposits)} not saved yet`] : []
+  if (deposits > 0n) parts.push(`${are(deposits)} withheld while the servers compare operation ids`)
+  return parts.join('; ')
 }
 
 function are(amount: bigint): string {
   return `${amount} ${amount === 1n ? 'is' : 'are'}`
 }
 
-function describe(total: bigint, holders: readonly ItemHolder[], unsaved: bigint): string {
+function describe(total: bigint, holders: readonly ItemHolder[], unsaved: bigint, held: bigint): string {
   const parts = holders.map(
     ({ amount, serverId, state }) => `${are(amount)} with server ${serverId}, ${CLAUSES[state]}`,
   )
   const rest = holders.reduce((left, { amount }) => left - amount, total - unsaved)
-  if (unsaved > 0n) parts.push(describeUnsaved(unsaved))
+  if (unsaved > 0n) parts.push(describeUnsaved(unsaved, held))
   if (rest > 0n) parts.push(`${are(rest)} with other servers`)
   return parts.join('; ')
 }

@@ -73,6 +73,7 @@ type Escrow = Pick<
   | 'available'
   | 'parked'
   | 'reachable'
+  | 'reversible'
   | 'spendable'
   | 'took'
   | 'tryWithdraw'
@@ -276,17 +277,27 @@ export class WithdrawalDriver {
   /** Adds to the error of a withdrawal that some of its items are not saved yet, if that is so. */
   explainUnsaved(error: InsufficientRightsError, entry: EntryRow, spender: string | undefined): void {
     const unsaved = this.unsaved(entry, spender)
-    if (unsaved > 0n) error.message += `. ${describeUnsaved(unsaved)}`
+    if (unsaved > 0n) error.message += `. ${describeUnsaved(unsaved, this.heldDeposits(entry))}`
   }
 
   private unsaved(entry: EntryRow, spender: string | undefined): bigint {
     return BigInt(this.settlement.unsaved(entry, spender, this.nowMs()).amount)
   }
 
+  private heldDeposits(entry: EntryRow): bigint {
+    return BigInt(this.settlement.withheld.allHeld(entry))
+  }
+
   private lockedBeyond(entry: EntryRow, obtainable: Quantity, unsaved = 0n): LockedItems | undefined {
     const amount = BigInt(this.entries.total(entry)) - BigInt(obtainable)
     return amount > 0n
-      ? lockedItems(amount, this.entries.rightsOf(entry), this.reach, BigInt(lesser(unsaved, amount)))
+      ? lockedItems(
+          amount,
+          this.entries.rightsOf(entry),
+          this.reach,
+          BigInt(lesser(unsaved, amount)),
+          this.heldDeposits(entry),
+        )
       : undefined
   }
 

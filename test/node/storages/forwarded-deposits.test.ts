@@ -1,7 +1,7 @@
 import t from 'tap'
 import { MemoryBackend, type MeshNode } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { meshAfter } from '../virtual-mesh.js'
+import { meshAfter, virtualMesh } from '../virtual-mesh.js'
 
 const KEY = 'minecraft:key'
 const VOTE = { operationId: 'vote' }
@@ -28,6 +28,34 @@ for (const [way, options] of [
       },
     )
 
+t.test('a duplicate confirms no optimistic withdrawal', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  for (const node of nodes) mailboxOf(node).deposit(KEY, 2, VOTE)
+  const outcomes = await mesh.passUntil(
+    Promise.all(nodes.map((node) => mailboxOf(node).withdrawNow(KEY, 2, { mode: 'optimistic' }).settled)),
+  )
+  t.same(outcomes.sort(), ['compensated', 'compensated', 'confirmed'])
+  await mesh.pass(2_000)
+  for (const node of nodes) t.same([mailboxOf(node).quantity(KEY), node.duplicates.list()], [0n, []])
+})
+
+t.test('the moves of a session wait for no check', async (t) => {
+  const mesh = virtualMesh(t)
+  const game = { player: { create: () => ({ [KEY]: 5 }), inventory: (bag: Record<string, number>) => bag } }
+  const lobby = await mesh.startServer('lobby', game)
+  await mesh.startServer('mine', game)
+  await mesh.pass(8_000)
+  const { session, state } = await mesh.passUntil(lobby.logIn('steve'))
+  // The check now lasts for seconds.
+  mesh.cut('lobby', 'mine')
+  mailboxOf(lobby.node).deposit(KEY, 2, VOTE)
+  const mailbox = session.storage('mailbox')
+  mailbox.insert(KEY, 5)
+  await mesh.passUntil(mailbox.take(KEY, 5))
+  t.equal(state[KEY], 5)
+  t.notOk(mailboxOf(lobby.node).tryWithdraw(KEY, 2), 'the deposit is still withheld')
+})
+
 t.test('only the deposit is withheld, and only until its check has ended', async (t) => {
   const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
   const mailbox = mailboxOf(nodes[0])
@@ -38,7 +66,9 @@ t.test('only the deposit is withheld, and only until its check has ended', async
   await mesh.pass(1_000)
   t.ok(mailbox.tryWithdraw(KEY, 2), 'the check has ended although nobody waited for it')
   mailbox.deposit(KEY, 1, { operationId: 'next' })
-  t.notOk(mailbox.tryWithdraw(KEY, 1))
+  t.throws(() => mailbox.withdrawNow(KEY, 1), /1 is withheld while the servers compare operation ids/)
+  const { shortfall } = await mailbox.take(KEY, 1, { timeoutMs: 0 })
+  t.match(shortfall, { message: /^1 is withheld while/, locked: { unsaved: 1n } })
 })
 
 t.test('a server with nobody in reach withholds nothing', async (t) => {

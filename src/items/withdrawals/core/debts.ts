@@ -5,6 +5,7 @@ import type { EntryRow } from '../../../state/model/rows.js'
 import type { OwnWrite } from '../../../state/partition/own-writes.js'
 import type { Partition } from '../../../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../../../state/partition/provisional.js'
+import { TAKING_BACK } from './held-deposits.js'
 import type { ItemEntries } from './item-entries.js'
 import { attainable, byId, visibleOverdraw } from './overdraw.js'
 import type { ProvisionalIndex } from './provisional-index.js'
@@ -86,10 +87,20 @@ export class Debts {
     return greater(inserted, spendable)
   }
 
-  /** Returns how much this replica can confirm in all, and still undo every unsaved insertion. */
+  /** Returns how much of its duplicate deposits this replica may take back. As with an undo, the debt of undecided withdrawals then returns. */
+  reversible(entry: EntryRow): Quantity {
+    const spendable = this.spendable(entry, TAKING_BACK)
+    if (!this.conditions.isCertain()) return spendable
+    const duplicates = this.withheld.held(entry, 'duplicate')
+    const intact = lesser(duplicates, addQuantities(this.covering(entry), duplicates))
+    return greater(intact, spendable)
+  }
+
+  /** Returns how much this replica can confirm in all, and still undo every unsaved insertion and every held deposit. */
   private covering(entry: EntryRow): Quantity {
     const current = this.entries.current(entry)
-    return subtractQuantities(this.withoutUndecided(current), this.withheld.inserted(current))
+    const withheld = addQuantities(this.withheld.inserted(current), this.withheld.allHeld(current))
+    return subtractQuantities(this.withoutUndecided(current), withheld)
   }
 
   /** Returns the rights that this replica would hold, under all names of the item, if its undecided withdrawals were compensated. */

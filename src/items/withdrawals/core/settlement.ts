@@ -237,6 +237,12 @@ export class Settlement implements RowHolder {
     return this.debts.undoable(entry, spender)
   }
 
+  /** As `spendable`, for taking a duplicate deposit back. */
+  reversible(entry: EntryRow): Quantity {
+    if (this.conditions.isCertain()) this.debts.gather(entry)
+    return this.debts.reversible(entry)
+  }
+
   /** What is withheld from the spender, here and on the servers that have been asked a moment ago. */
   unsaved(entry: EntryRow, spender: string | undefined, nowMs: number): Unsaved {
     const here = this.withheld.unsaved(entry, spender)

@@ -99,7 +99,7 @@ export class WithheldRights {
     return addQuantities(this.held(entry, 'unchecked'), this.held(entry, 'duplicate'))
   }
 
-  private held(entry: EntryRow, reason: HoldReason): Quantity {
+  held(entry: EntryRow, reason: HoldReason): Quantity {
     const { deposits, entries } = this
     if (deposits.isEmpty) return 0
     const { table } = this.partition
