@@ -47,6 +47,7 @@ export const awaitedWithdrawalMutants: readonly Mutant[] = [
   {
     ...common,
     invariant: 'C1',
+    withinSeeds: 60,
     alsoInvariants: ['C2'],
     workload: 'withdrawals+sick',
     name: 'a-late-timeout-refunds-the-items',
