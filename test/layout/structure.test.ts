@@ -166,7 +166,11 @@ const BUILT_INS: Readonly<
     names: /^(checkServerIdentity|connect|PeerCertificate)$/,
     why: 'checks of certificates that drivers get wrong or hide',
   },
-  'node:util': { where: /^game-files\//, names: /^isDeepStrictEqual$/, why: 'a function of its arguments' },
+  'node:util': {
+    where: /^(game-files\/|saves\/groups\/deal-check\.ts$)/,
+    names: /^isDeepStrictEqual$/,
+    why: 'a function of its arguments',
+  },
   'node:assert/strict': { where: /^testing\//, names: /./, why: 'compares values and throws' },
   'node:http': {
     where: /^(admin\/|game-api\/http-server\.ts$)/,
