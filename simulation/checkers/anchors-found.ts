@@ -1,5 +1,6 @@
 import { type Anchor, anchorOf } from '../../src/consensus/registry/anchor.js'
 import { ANCHOR_PREFIX } from '../../src/consensus/registry/keys.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Run } from '../run/run.js'
 import { strongStoreOf } from '../strong/access.js'
@@ -12,7 +13,8 @@ const EVERYWHERE = { from: { x: -EDGE, y: -EDGE, z: -EDGE }, to: { x: EDGE, y: E
 export function anchorsFound(run: Run): Checker {
   const observe = () => {
     for (const { name, node, number } of run.cluster.servers) {
-      if (node === undefined) continue
+      // A search is refused before the first load.
+      if (node === undefined || !coreOf(node).hasLoaded) continue
       const anchors = strongStoreOf(node).list(ANCHOR_PREFIX).map(anchorOf)
       for (const world of new Set(anchors.map((anchor) => anchor.world))) {
         run.checked('H3')

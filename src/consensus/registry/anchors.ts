@@ -216,29 +216,33 @@ export class Anchors {
   }
 
   /**
-   * Reads one anchor from this server's copy, synchronously. @throws FrameError when a later version of silo-mesh
-   * wrote it
+   * Reads one anchor from this server's copy, synchronously.
+   * @throws NotLoadedError; FrameError when a later version of silo-mesh wrote it
    */
   peek(id: string): Anchor | undefined {
+    this.#parts.requireLoaded?.()
     return this.find(id)
   }
 
   /**
    * Returns the anchor at a block, synchronously, from this server's copy. The first search in a world indexes all
    * of its anchors, which takes tens of milliseconds for 20,000. Later searches cost in proportion to their results.
-   * @throws InvalidArgumentError
+   * @throws InvalidArgumentError, NotLoadedError
    */
   at(place: WorldPosition): Anchor | undefined {
+    this.#parts.requireLoaded?.()
     return this.#search.at(place)
   }
 
   /** Returns the anchors in a box, in no particular order. It reads as `at` does. @throws InvalidArgumentError */
   inBox(box: WorldBox): Anchor[] {
+    this.#parts.requireLoaded?.()
     return this.#search.inBox(box)
   }
 
   /** Returns the anchors nearest to a block, nearest first. It reads as `at` does. @throws InvalidArgumentError */
   nearest(place: WorldPosition, options: NearestOptions = {}): Anchor[] {
+    this.#parts.requireLoaded?.()
     return this.#search.nearest(place, options)
   }
 
@@ -286,7 +290,8 @@ export class Anchors {
     return this.#parts.feed.watchAnchors(options.signal)
   }
 
-  private find(id: string): Anchor | undefined {
+  /** @internal As `peek`, also before the first load, for a caller that looks again whenever the store changes. */
+  find(id: string): Anchor | undefined {
     const found = this.#parts.store.get(anchorKey(id))
     return found && anchorOf(found)
   }

@@ -103,7 +103,7 @@ export class ContainerTransfers {
       api: 'containerTransfers',
       noun: 'container transfer',
       checkId: (id) => checkEntityId(id, 'id'),
-      find: (id) => this.peek(id),
+      find: (id) => this.find(id),
       keyOf: (id) => CONTAINER_TRANSFERS.keyIn(parts.store, id),
     })
   }
@@ -169,8 +169,13 @@ export class ContainerTransfers {
     return this.#calls.get(id, options)
   }
 
-  /** Reads one transfer from this server's copy, synchronously. @throws InvalidArgumentError */
+  /** Reads one transfer from this server's copy, synchronously. @throws InvalidArgumentError, NotLoadedError */
   peek(id: string): ContainerTransfer | undefined {
+    this.#parts.requireLoaded?.()
+    return this.find(id)
+  }
+
+  private find(id: string): ContainerTransfer | undefined {
     const entry = CONTAINER_TRANSFERS.find(this.#parts.store, checkEntityId(id, 'id'))
     if (!entry) return undefined
     const transfer = this.#decoded.get(entry) ?? containerTransferOf(entry)
@@ -178,10 +183,16 @@ export class ContainerTransfers {
     return transfer
   }
 
-  /** The transfers of one container, from this server's copy, synchronously. @throws InvalidArgumentError */
-  at({ world, position }: ContainerPlace): ContainerTransfer[] {
+  /** The transfers of one container, from this server's copy, synchronously. @throws InvalidArgumentError, NotLoadedError */
+  at(place: ContainerPlace): ContainerTransfer[] {
+    this.#parts.requireLoaded?.()
+    return this.findAt(place)
+  }
+
+  /** @internal As `at`, also before the first load, for a caller that looks again whenever the store changes. */
+  findAt({ world, position }: ContainerPlace): ContainerTransfer[] {
     const prefix = containerAtKey(checkWorldId(world), checkPosition(position), '')
-    return this.#parts.store.list(prefix).flatMap(({ key }) => this.peek(lastSegment(key)) ?? [])
+    return this.#parts.store.list(prefix).flatMap(({ key }) => this.find(lastSegment(key)) ?? [])
   }
 
   /** Lists transfers page by page, in the order of their ids. */
@@ -195,6 +206,6 @@ export class ContainerTransfers {
         ? CONTAINER_TRANSFERS.prefixes
         : containerOfAnchorKey(checkEntityId(anchor, 'anchor'), '')
     await readBarrier(this.#parts, read)
-    return readPage(this.#parts.store, prefix, filter, ({ key }) => this.peek(lastSegment(key)))
+    return readPage(this.#parts.store, prefix, filter, ({ key }) => this.find(lastSegment(key)))
   }
 }

@@ -86,7 +86,7 @@ export class Routes {
       const stored = TRANSFERS.find(parts.store, origin.transferId)
       const transfer = stored && transferOf(stored)
       const opens = (id: string, place: StoragePlace) => {
-        const anchor = anchors.peek(id)
+        const anchor = anchors.find(id)
         return anchor !== undefined && placeText(storageOf(anchor)) === placeText(place)
       }
       return transfer !== undefined && opens(transfer.from, origin.source) && opens(transfer.to, target)
@@ -141,7 +141,7 @@ export class Routes {
   }
 
   private placeOf(anchor: string): StoragePlace | undefined {
-    const found = ifReadable(() => this.options.registry.anchors.peek(anchor))
+    const found = ifReadable(() => this.options.registry.anchors.find(anchor))
     return found && storageOf(found)
   }
 }

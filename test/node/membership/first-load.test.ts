@@ -1,5 +1,11 @@
 import t from 'tap'
-import { createSyncProvider, MemoryBackend, type MeshNode, type SyncNodeOptions } from '../../../src/index.js'
+import {
+  createSyncProvider,
+  MemoryBackend,
+  type MeshNode,
+  type SyncNodeOptions,
+  WorldPosition,
+} from '../../../src/index.js'
 import { isNodeStarting } from '../../../src/node/access/game-api.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestTime } from '../../../src/testing/test-time.js'
@@ -15,6 +21,7 @@ const GAME = {
 const NOT_LOADED = { code: 'NOT_LOADED', retryable: true }
 const UNREACHABLE = { code: 'BACKEND_UNREACHABLE' }
 const MOTD = Uint8Array.of(1)
+const PLACE = { world: 'overworld', position: { x: 0, y: 0, z: 0 } }
 
 async function withShop(mesh: TestMesh): Promise<MeshNode> {
   const { node } = await mesh.startServer('lobby', GAME)
@@ -63,6 +70,8 @@ t.test('a server that has never loaded refuses every read, also after a restart'
     getState: () => node.provider.getState('motd'),
     incrementCounter: () => node.provider.incrementCounter('visits', 1, { level: 'EVENTUAL' }),
     'anchors.list': () => node.anchors.list(),
+    'anchors.at': () => node.anchors.at(new WorldPosition(PLACE.world, PLACE.position)),
+    'containerTransfers.at': () => node.containerTransfers.at(PLACE),
     'storages.get': () => node.storages.get('shop'),
   }
   for (const [name, read] of Object.entries(reads))
