@@ -8,6 +8,7 @@ import { HELD_MS, MAX_MOVES_OF_SUM } from '../../../src/durable/ledger/summed-li
 import { type ItemCounts, type MeshNode, memorySaves, plainInventory } from '../../../src/index.js'
 import { ContainerLines } from '../../../src/items/storage/container-lines.js'
 import { HeldLines, MAX_HELD_LINES } from '../../../src/items/storage/held-lines.js'
+import { WithheldRights } from '../../../src/items/withdrawals/core/withheld-rights.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { type RollbackRequest, Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
@@ -337,18 +338,10 @@ t.test('unsaved moves that cannot be undone have their lines after a crash', asy
   const chunk = await load()
   await mesh.pass(12_000)
   chunk.attached.detach()
-  // Only a provisional withdrawal can take an insertion that is unsaved.
-  const provisional = { by: 'player:steve', mode: 'optimistic' } as const
-  t.equal(
-    (
-      await mesh.passUntil(
-        node()
-          .storage('vault')
-          .withdraw(ORE, 30, { ...provisional, mode: 'optimistic' }),
-      )
-    ).kind,
-    'provisional',
-  )
+  // No call can spend an unsaved insertion, but the data of 0.10.0 may hold one that a provisional withdrawal has spent.
+  const withheld = t.capture(WithheldRights.prototype, 'from', () => 0)
+  t.equal(node().storage('vault').tryWithdraw(ORE, 30, { by: 'player:steve' })?.amount, 30n)
+  withheld.restore()
   await mesh.pass(2_000)
   mesh.crash('a')
   await restart()
