@@ -42,7 +42,13 @@ export class WritesUnderLocks implements GuardedWrites {
     const partitions = this.options.durableState.partitions.byName
     const before = new Map([...partitions].map(([name, { ownReplica }]) => [name, ownReplica.known]))
     const startedAs = this.replica
+    const idle = new Set(
+      [...partitions.values()].flatMap(({ own }) => (own.isEmpty ? [own.openGeneration] : [])),
+    )
     return async () => {
+      // A voter that has recovered alone numbers nothing until it meets a peer, which must not fail a section that has only read.
+      if ([...partitions.values()].every(({ own }) => own.isEmpty && idle.has(own.openGeneration)))
+        return undefined
       const position = await this.position()
       if (position.replica !== startedAs)
         throw new Error('the server took a new incarnation while it held the lock')
