@@ -1,6 +1,6 @@
 /** All times here are virtual. */
 import t from 'tap'
-import type { SiloMeshError } from '../../../src/index.js'
+import type { OutcomeUnknownError, SiloMeshError } from '../../../src/index.js'
 import { FAULTS, GEM, network, SICK_MS } from './network.js'
 
 for (const [fault, strike] of Object.entries(FAULTS)) {
@@ -231,10 +231,20 @@ t.test('no save is stored ahead of a withdrawal whose rights arrive after the di
   const ann = await logIn('mine', 'ann')
   await mesh.pass(3_000)
   void mesh.freeze('lobby', 1_000)
-  const taken = servers.mine!.node.storage('vault').withdraw(GEM, 50, { mode: 'backed' })
+  const failure = servers
+    .mine!.node.storage('vault')
+    .withdraw(GEM, 50, { timeoutMs: 2_000 })
+    .then(
+      () => undefined,
+      (error: OutcomeUnknownError) => error,
+    )
   await mesh.pass(500)
   mesh.stallDisk('mine')
-  ann.state.bag[GEM]! += Number((await mesh.passUntil(taken)).amount)
+  const error = await mesh.passUntil(failure)
+  t.equal(error?.code, 'OUTCOME_UNKNOWN')
+  t.notOk(ann.session.signal.aborted)
+  // A careless game hands the items out without waiting for the disk.
+  ann.state.bag[GEM]! += Number(error!.withdrawal!.amount)
   await mesh.pass(20_000)
   mesh.crash('mine')
   mesh.heal()
