@@ -156,7 +156,9 @@ export class Locks {
       const lock = Object.freeze(jsonSafe({ key, fencingToken, mayLackWrites, signal: controller.signal }))
       result = await holdings.run(holding, async () => operation(lock))
       if (!lease.isValid())
-        throw new LockLostError(`lock ${JSON.stringify(key)} was lost while the operation ran`)
+        throw new LockLostError(
+          `lock ${JSON.stringify(key)} was lost while the operation ran. Its writes stand, and may replace those of a later holder`,
+        )
     } finally {
       holding.active = false
       unlisten()

@@ -68,8 +68,8 @@ export type GroupEntry =
 const MEMBERSHIP_INTERVAL_MS = 250
 const GROUP_ID_BYTES = 16
 const NO_GROUP =
-  'nothing was done, because this server belongs to no Raft group. In a new mesh, start exactly one server with the ' +
-  'option `found: true` (the command `init` sets it); otherwise check that the founder is running and reachable. It founds the group only once all of its `peers` have answered'
+  'nothing was done, because this server belongs to no Raft group. Check that the founder is running and reachable. Only in a new mesh, start ' +
+  'exactly one server with the option `found: true` (the command `init` sets it). It founds the group only once all of its `peers` have answered'
 const NO_GROUP_ANY_MORE =
   'nothing was done, because this server belongs to no Raft group any more. `silo-mesh doctor` says how it gets one'
 
