@@ -1,5 +1,4 @@
 import { DealCheck } from '../../src/saves/groups/deal-check.js'
-import { GroupMember } from '../../src/saves/groups/group-member.js'
 import { SessionInventory } from '../../src/saves/inventory/session-inventory.js'
 import type { Mutant } from './mutant.js'
 
@@ -18,18 +17,8 @@ export const botchedDealMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-deal-overdraws-a-player',
+    name: 'a-deal-overdraws-a-count',
     apply: (run) => run.override(DealCheck.prototype, 'requireNoOverdraft', () => () => {}),
-  },
-  {
-    ...common,
-    name: 'a-deal-overdraws-a-chest',
-    apply: (run) =>
-      run.override(GroupMember.prototype, 'prepare', (prepare) => {
-        return function (this: GroupMember) {
-          return { ...prepare.call(this), overdraft: undefined }
-        }
-      }),
   },
   {
     ...common,

@@ -116,7 +116,7 @@ export class Saves {
    * The callback must be synchronous. If it throws after it has changed a state, or takes a count below zero, nothing of the deal is
    * stored, and the sessions end in the same way. If it throws before any change, they go on.
    * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
-   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a player
+   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a count
    */
   together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
     const given: unknown[] = Array.isArray(sessions) ? [...new Set(sessions)] : []

@@ -1,7 +1,9 @@
 import {
   ConfigError,
+  ConflictError,
   DisposableError,
   InvalidArgumentError,
+  NotFoundError,
   SaveCallbackError,
   SiloMeshError,
 } from '../base/model/errors.js'
@@ -138,12 +140,13 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     node.containers.onOwnContainerVisited = () => this.#rounds.drop()
     this.#playerStates = new DescribedStates('player', game.player, node, this.#access)
     this.#chunkStates = game.chunk && new DescribedStates('chunk', game.chunk, node, this.#access)
-    const open: NonNullable<LentSaves['open']> = async (scope, options) =>
-      (
-        await ('player' in scope
-          ? this.#openPlayer(await storedSpelling(stores.players, scope.player), options)
-          : this.#openChunk(await storedSpelling(stores.chunks, scope.world), options))
-      ).session
+    const open: NonNullable<LentSaves['open']> = async (scope, options) => {
+      const loading: Promise<Loaded<unknown>> =
+        'player' in scope
+          ? underEitherSpelling(scope.player, (id) => this.#openPlayer(id, options))
+          : underEitherSpelling(scope.world, (id) => this.#openChunk(id, options))
+      return (await loading).session
+    }
     const readerOf = (states: DescribedStates<unknown>) => ({
       itemsOf: (saved: unknown) => stacksOf(states.description, states.revive(saved)),
       version: latestReadable(states.description),
@@ -202,7 +205,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
    * The callback must be synchronous. If it throws after it has changed a state, or takes a count below zero, nothing of the deal is
    * stored, and the sessions end in the same way. If it throws before any change, they go on.
    * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
-   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a player
+   * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a count
    */
   together<Result>(sessions: readonly SaveSession[], change: () => Result): Result {
     return this.node.saves.together(sessions, change)
@@ -345,9 +348,17 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   }
 }
 
-/** A scope has its id composed, whereas the game may have stored the save under the decomposed spelling. */
-async function storedSpelling(stores: ArchivingSaveStores | undefined, id: string): Promise<string> {
-  const hasSave = async (spelling: string) => (await stores?.of(spelling).read()) !== undefined
-  for (const other of otherSpellingsOf(id)) if (!(await hasSave(id)) && (await hasSave(other))) return other
-  return id
+/** A scope has its id composed, whereas the save that the library needs may be stored under the decomposed spelling. */
+async function underEitherSpelling<Result>(
+  id: string,
+  open: (id: string) => Promise<Result>,
+): Promise<Result> {
+  const [other] = otherSpellingsOf(id)
+  try {
+    return await open(id)
+  } catch (error) {
+    if (other === undefined || !(error instanceof NotFoundError || error instanceof ConflictError))
+      throw error
+    return open(other)
+  }
 }

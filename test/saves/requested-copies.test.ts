@@ -172,9 +172,7 @@ t.test('no copy is taken while a snapshot could be torn, or after the end', asyn
     answers.push(bob.session.keepCopy('in a move'))
     return plain.inventory.extract(...all)
   }
-  const inventory = new Proxy(plain.inventory, {
-    get: (target, name) => (name === 'extract' ? extract : Reflect.get(target, name).bind(target)),
-  })
+  const inventory = { ...plain.inventory, extract }
   const bob = await mesh.passUntil(game.logIn('bob', {}, { ...plain, inventory }))
   bob.session.storage('bank').insert('a:gold', 1)
   t.strictSame([...new Set(answers)], [false])

@@ -17,11 +17,11 @@ const TRAITS = new WeakMap<object, ClassTraits>()
 /** Describes what JSON would drop of the object, or returns undefined if it keeps all data. */
 export function hiddenContentsOf(value: object): string | undefined {
   const prototype: object | null = Object.getPrototypeOf(value)
-  if (prototype === Object.prototype || prototype === null || Array.isArray(value)) return undefined
+  if (prototype === Object.prototype || prototype === Array.prototype || prototype === null) return undefined
   const { hasGetters, hasPrivateFields, name } = traitsOf(prototype)
   if (hasPrivateFields) return `an object of the class ${name}, whose private fields JSON would drop`
   const tag = Object.prototype.toString.call(value)
-  if (BOXED.has(tag) || Object.keys(value).length > 0) return undefined
+  if (Array.isArray(value) || BOXED.has(tag) || Object.keys(value).length > 0) return undefined
   const hasContents = hasGetters || tag !== '[object Object]' || Reflect.ownKeys(value).length > 0
   return hasContents ? `an object of the class ${name}, which JSON would store as {}` : undefined
 }

@@ -15,10 +15,10 @@ export function requireFirstSpelling(id: string, other: string | undefined): voi
     throw new InvalidArgumentError(
       `${escaped(id)} has no save, but its other Unicode spelling ${escaped(other)} has one; log in with that id`,
     )
-  // A mixture has too many variants for a later login to search.
-  if (id !== id.normalize('NFC') && id !== id.normalize('NFD'))
+  // Two first logins at the same moment would not find each other's save, so only one spelling may ever begin one.
+  if (id !== id.normalize('NFC'))
     throw new InvalidArgumentError(
-      `the new id ${escaped(id)} is in neither of Unicode's normal forms; pass it through normalize()`,
+      `the new id ${escaped(id)} has decomposed accents; pass it through normalize()`,
     )
 }
 

@@ -5,29 +5,35 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { Tally } from '../../items/containers/tally.js'
-import { describeOverdraft, newOverdraft, type Overdraft } from '../inventory/overdrafts.js'
+import { describeOverdraft, newOverdraft, type Tallies } from '../inventory/overdrafts.js'
+import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 
 type DealingSession = Pick<SessionDriver, 'inventory' | 'key' | 'scope' | 'snapshots'>
-type Tallies = ReadonlyMap<string | undefined, Tally>
+
+const NEGATIVE_NUMBER = /-\d/
+const NO_OVERDRAFTS: Tallies = new Map()
 
 /** The states of a deal's sessions before its callback. */
 export class DealCheck {
   private readonly states: readonly (string | undefined)[]
   private readonly tallies: readonly (Tallies | undefined)[]
+  /** The number of the next operation in the undo log. */
+  private readonly at: number
 
-  constructor(private readonly sessions: readonly DealingSession[]) {
+  constructor(
+    private readonly log: SaveParts['log'],
+    private readonly sessions: readonly DealingSession[],
+  ) {
+    this.at = log.nextNumber
     this.states = sessions.map(stateOf)
-    // Counting a chunk costs far more than a click. Its group counts it for the snapshot anyway, and checks it then.
-    this.tallies = sessions.map((session) =>
-      'player' in session.scope || sessions.length === 1 ? talliesOf(session) : undefined,
-    )
+    this.tallies = sessions.map((session, index) => talliesOf(session, () => this.states[index]))
   }
 
-  /** Whether any part of a state differs by now. A state that cannot be read counts as changed. */
+  /** Whether the callback has moved items through a storage, or changed any part of a state. One that cannot be read counts as changed. */
   hasChangedState(): boolean {
     return this.sessions.some((session, index) => {
+      if (this.log.since(session.key, { at: this.at }).length > 0) return true
       const [before, after] = [this.states[index], stateOf(session)]
       if (before === undefined || after === undefined) return true
       // A game that has put everything back may have changed the order of its keys.
@@ -39,17 +45,14 @@ export class DealCheck {
   requireNoOverdraft(): void {
     for (const [index, session] of this.sessions.entries()) {
       const before = this.tallies[index]
-      const after = before && talliesOf(session)
+      const after = before && talliesOf(session, () => stateOf(session))
       const overdraft = after && newOverdraft(before, after)
-      if (overdraft) throw overdraftError(session.key, overdraft)
+      if (overdraft)
+        throw new InvalidArgumentError(
+          `together: ${describeOverdraft(session.key, overdraft)} after a deal, which is therefore not stored. Check that the giver has the items before you move any`,
+        )
     }
   }
-}
-
-export function overdraftError(scope: string, overdraft: Overdraft): InvalidArgumentError {
-  return new InvalidArgumentError(
-    `together: ${describeOverdraft(scope, overdraft)} after a deal, which is therefore not stored. Check that the giver has the items before you move any`,
-  )
 }
 
 // If the game's code fails in these two, it fails again in the deal's save, which reports that.
@@ -62,7 +65,12 @@ function stateOf({ snapshots }: DealingSession): string | undefined {
   }
 }
 
-function talliesOf({ inventory }: DealingSession): Tallies | undefined {
+/** Counting a chunk costs far more than serialising it, so one whose JSON has no negative number is not counted. */
+function talliesOf(
+  { inventory, scope }: DealingSession,
+  asJson: () => string | undefined,
+): Tallies | undefined {
+  if ('world' in scope && !NEGATIVE_NUMBER.test(asJson() ?? '')) return NO_OVERDRAFTS
   try {
     return inventory.count()
   } catch {

@@ -11,8 +11,6 @@ import { isPassingDiskFault } from '../../durable/health/disk-watch.js'
 import { REPAIR_MS, SHORT_REPAIR_MS } from '../core/cut-rules.js'
 import { isOver } from '../core/session-machine.js'
 import type { Ties } from '../core/ties.js'
-import { newOverdraft, type Overdraft } from '../inventory/overdrafts.js'
-import type { SavedStock } from '../inventory/saved-stock.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import type { Capture, Snapshot } from '../session/session-snapshots.js'
@@ -31,8 +29,6 @@ export interface CutSave {
 /** A snapshot for a cut. The marks follow once all members have one, so that a failed attempt leaves none behind. */
 export interface PreparedCutSave {
   readonly member: GroupMember
-  /** A count that a chunk's deals have taken below zero. Each deal has checked its players by itself. */
-  readonly overdraft: Overdraft | undefined
   /** Whether a callback of the game has moved the session's items, or closed the session, since this snapshot. */
   isOutdated(): boolean
   mark(): CutSave
@@ -55,8 +51,8 @@ interface Deferred {
 
 /** A session's side of its groups and cuts. The session gets it with its first deal, and keeps it. */
 export class GroupMember {
-  /** The session's save when it joined its group, which `together` measures before it ties the session. */
-  joined!: { readonly bytes: number; readonly stock: SavedStock }
+  /** The size of the session's save when it joined its group. */
+  bytes = 0
   /** Whether the member's group is waiting to retry after a failure. */
   isPaused = false
   /** Why the member's ties can never be stored. The session ends in the turn in which this is set. */
@@ -152,10 +148,6 @@ export class GroupMember {
     this.hasMoved = false
     return {
       member: this,
-      overdraft:
-        'world' in session.scope
-          ? newOverdraft(this.joined.stock.tallies, snapshot.holdings.stock.tallies)
-          : undefined,
       isOutdated: () => this.hasMoved || session.state !== state,
       mark: () => {
         const movedMs = session.schedule.uncapturedSinceMs

@@ -5,7 +5,6 @@ import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 import { RETRY_MS } from '../writing/save-schedule.js'
 import { CutWriter } from './cut-writer.js'
-import { overdraftError } from './deal-check.js'
 import { type CutSave, GroupMember, type MemberHost, type PreparedCutSave } from './group-member.js'
 import type { JointSave } from './joint-store.js'
 
@@ -151,11 +150,6 @@ export class SaveGroups implements MemberHost {
     const prepared = this.takeSnapshots(group)
     if ('failedMember' in prepared) {
       this.cannotSave(group, prepared.failedMember, prepared.error)
-      return undefined
-    }
-    for (const { member, overdraft } of prepared) {
-      if (!overdraft) continue
-      this.abortGroup(member, 'failed-deal', overdraftError(member.session.key, overdraft))
       return undefined
     }
     try {

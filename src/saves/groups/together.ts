@@ -36,7 +36,7 @@ export function together<Result>(
     )
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
-  const check = new DealCheck(sessions)
+  const check = new DealCheck(parts.log, sessions)
   const resumptions = sessions.map((session) => session.deferLogout())
   const counted = beginCounts(sessions)
   try {
@@ -86,7 +86,7 @@ function admit(parts: SaveParts, groups: SaveGroups, sessions: readonly SessionD
     const refusal = refusalForMember({ key, problem: lag.problem, unstoredMs })
     if (refusal) refuse(refusal)
   }
-  const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ joined }) => joined.bytes)
+  const sizesOf = (some: Iterable<GroupMember>) => [...some].map(({ bytes }) => bytes)
   const { maxBytes = Number.POSITIVE_INFINITY } = members[0]!.joint.store
   const refusal = refusalForSize(sizesOf(members), sizesOf(groups.ties.joined(members)), maxBytes)
   return refusal ? refuse(refusal) : members
@@ -136,7 +136,7 @@ function requireAvailable({ disk, host, moveGate, requireAccepted }: SaveParts):
 function trySnapshot(member: GroupMember): void {
   const { key, snapshots } = member.session
   try {
-    member.joined = snapshots.measure()
+    member.bytes = snapshots.measure()
   } catch (cause) {
     refuse({ reason: 'unsaveable', detail: `the state of ${key} cannot be saved (${String(cause)})`, cause })
   }

@@ -3,14 +3,15 @@
 import type { Tally } from '../../items/containers/tally.js'
 
 /** A container's count of one item, which is below zero. */
-export interface Overdraft {
+interface Overdraft {
   /** The container, or undefined if the save has only one. */
   readonly by: string | undefined
   readonly item: string
   readonly count: bigint
 }
 
-type Tallies = ReadonlyMap<string | undefined, Tally>
+/** The counts of an inventory, by the names of its containers. */
+export type Tallies = ReadonlyMap<string | undefined, Tally>
 
 /** Returns a count that has fallen below zero, or further below, between two counts of the same inventory. */
 export function newOverdraft(before: Tallies, after: Tallies): Overdraft | undefined {

@@ -28,7 +28,9 @@ export function isIgnored(container: Container<Amount>, { asJson, state }: Probe
   const putBack = access.remember()
   try {
     access.clear()
-    return asJson() === before
+    // A game that hands out copies keeps its items, and every move then fails with an error of its own.
+    const isEmptied = ![...container.contents()].some(({ amount }) => Number(amount) > 0)
+    return isEmptied && asJson() === before
   } finally {
     putBack()
   }

@@ -1,4 +1,5 @@
 import {
+  ConflictError,
   InvalidArgumentError,
   NotFoundError,
   SaveInUseError,
@@ -96,7 +97,10 @@ export class SessionLogin {
     const { game, key } = this.session
     const { release, signal } = eitherSignal(this.session.signal, options.signal)
     try {
-      if (options.isGuessed) await this.requireContinuedHere(signal)
+      if (options.isGuessed && !(await this.isContinuedHere(signal)))
+        throw new NotFoundError(
+          `no store that a login has shown has the save of ${key} which this server's moves follow; it may be in another or a former one. Load that save, or let the game pass saves with an open() to serveAdmin`,
+        )
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
       const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
@@ -111,7 +115,7 @@ export class SessionLogin {
           const spelling = game.stores?.at(-1)?.spelling
           if (spelling) requireFirstSpelling(spelling.id, await game.findOtherSpelling(signal))
           requireNoOpenMoves(parts.log, key)
-        }
+        } else if (parts.log.hasOpenMoves(key)) await this.requireNoMovesOfTwin(signal)
         if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)
@@ -129,8 +133,17 @@ export class SessionLogin {
     }
   }
 
+  /** @throws ConflictError if this server's unsaved moves belong to the save under the other spelling of the id */
+  private async requireNoMovesOfTwin(signal: AbortSignal): Promise<void> {
+    const { game, key } = this.session
+    if ((await game.findOtherSpelling(signal)) === undefined || (await this.isContinuedHere(signal))) return
+    throw new ConflictError(
+      `this server has unsaved moves of the save under the other Unicode spelling of ${key}; try again once that save has been loaded`,
+    )
+  }
+
   /** Loading any other save of the scope, such as a player's second character, would make moves final that the right one lacks. */
-  private async requireContinuedHere(signal: AbortSignal): Promise<void> {
+  private async isContinuedHere(signal: AbortSignal): Promise<boolean> {
     const { log, replica, serverId, storeLimiter } = this.parts
     const { game, key } = this.session
     const stored = await storeLimiter.take(() => game.read(signal), signal)
@@ -141,11 +154,10 @@ export class SessionLogin {
     )
     // A crash may have hidden that the logout was stored, and the player has gone on elsewhere.
     const [move] = kept[0] ? log.since(key, kept[0]) : []
-    const hasLoggedOut = move && showsLogoutAfter(openingsOf(stored?.state), replica(), move.madeAtMs)
-    if (!hasKeptMark && !hasLoggedOut)
-      throw new NotFoundError(
-        `no store that a login has shown has the save of ${key} which this server's moves follow; it may be in another or a former one. Load that save, or let the game pass saves with an open() to serveAdmin`,
-      )
+    return (
+      hasKeptMark ||
+      (move !== undefined && showsLogoutAfter(openingsOf(stored?.state), replica(), move.madeAtMs))
+    )
   }
 
   /**

@@ -203,9 +203,12 @@ export class SessionSnapshots {
     return { state: copied, mark: mark.text, timeMs: this.parts.host.environment.clock.wallMs() }
   }
 
-  /** The bytes and the items that a save would have now. @throws as `take` */
-  measure(): { readonly bytes: number; readonly stock: SavedStock } {
-    return { bytes: Buffer.byteLength(this.serialise().json), stock: this.session.inventory.stock() }
+  /** The bytes that a save would have now. @throws as `take` */
+  measure(): number {
+    const { json } = this.serialise()
+    // A save also fails if its containers cannot be counted, or are shared.
+    this.session.inventory.stock()
+    return Buffer.byteLength(json)
   }
 
   /** The game's state alone, without the checks of a save. @throws what the game's `snapshot` throws */

@@ -31,6 +31,10 @@ t.test('an object whose contents JSON would drop is refused, unless it has a toJ
       return coins.get(this)
     }
   }
+  class List extends Array {
+    #coins = 5
+    spend = () => this.#coins--
+  }
   class Point {
     x = 1
     get double() {
@@ -44,6 +48,7 @@ t.test('an object whose contents JSON would drop is refused, unless it has a toJ
     new Wallet(),
     new (class extends Wallet {})(),
     new Purse(),
+    new List(),
     /gem/,
     new WeakMap(),
     new Error('x'),

@@ -47,6 +47,28 @@ t.test('any part of a state counts as a change, also with one session, a logout 
   for (const id of ['ann', 'bob', 'cy']) t.equal((await read(id)).state.state.luck, undefined)
 })
 
+t.test('a move into a storage counts as a change, although the bag is as it was', async (t) => {
+  const { ann, banked, bob, mesh, zone } = await world(t)
+  const change = () => {
+    bob.state.bag[GEM] = 101
+    bob.session.storage('bank', { by: 'bag' }).insert(GEM, 1)
+    throw new Error('a bug')
+  }
+  t.throws(() => zone.together([ann.session, bob.session], change), /a bug/)
+  await mesh.pass(15_000)
+  t.equal(banked(), 0)
+})
+
+t.test('a chunk that is overdrawn outside a deal is saved, even while a deal is waiting', async (t) => {
+  const { ann, give, stored, until, zone } = await world(t)
+  const chunk = await until(zone.loadChunk('chunk'))
+  give(chunk, ann, 1)
+  chunk.state.bag[GEM] = -5
+  give(ann, chunk, 2)
+  await until(ann.session.save())
+  t.same(await stored('ann', 'chunk'), [99, -3])
+})
+
 t.test('a callback that throws with every state as it was ends nobody', async (t) => {
   const { ann, bob, give, stored, until, zone } = await world(t)
   ann.state.bag.stone = 1
@@ -65,7 +87,9 @@ t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
   const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
   t.throws(() => give(ann, bob, 101), /"bag" of player:ann has -1 of minecraft:gem/)
   const [cy, chunk] = [await logIn('cy'), await until(zone.loadChunk('chunk'))]
-  give(chunk, cy, 101)
+  t.throws(() => give(chunk, cy, 101), /"bag" of world:chunk has -1/)
+  const [dee, eve] = [await logIn('dee'), await logIn('eve')]
+  t.throws(() => give(dee, eve, 100.4), /player:dee has -1/)
   await mesh.pass(15_000)
   for (const { session } of [ann, bob, cy, chunk]) t.has(session.signal.reason, FAILED)
   t.same(await stored('ann', 'bob', 'cy', 'chunk'), [100, 100, 100, 100])
