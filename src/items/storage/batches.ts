@@ -103,7 +103,8 @@ export class Batches implements TransactionPorts {
   async borrowAndWrite(writes: readonly BatchWrite[], options: BorrowOptions): Promise<Receipt> {
     const { limit, operation } = checkBorrowOptions('borrowingBatch', options)
     if (operation.scope !== undefined) this.parts.awaitedWithScope('borrowingBatch', operation.scope)
-    if (!this.parts.host.isWritable) return this.write(writes, operation)
+    if (!this.parts.host.isWritable && !this.isRetryBesideSickDisk(operation))
+      return this.write(writes, operation)
     // Malformed writes are refused first, since a copy could disguise them.
     rightsNeeded(this.place, writes)
     const known = this.idempotent.receipt(this.callOf(writes, operation), 0)
@@ -151,6 +152,11 @@ export class Batches implements TransactionPorts {
 
   isRepeat({ operationId }: OperationOptions): boolean {
     return operationId !== undefined && this.parts.operations.has(this.place.storage, operationId)
+  }
+
+  /** The disk that made a call time out may still refuse writes. A retry writes nothing, and must not hear that nothing was taken. */
+  isRetryBesideSickDisk(options: OperationOptions): boolean {
+    return this.parts.disk.isAside && this.isRepeat(options)
   }
 
   roomIn(storage: string): Room {

@@ -92,6 +92,23 @@ for (const [name, call] of Object.entries(CALLS))
     t.same([retried.amount, retried.state, here.quantity(GEM)], [amount, 'durable', 20n])
   })
 
+for (const [name, call] of Object.entries(CALLS))
+  t.test(`every retry of ${name} on a full disk says that the items are taken`, async (t) => {
+    const { failure, here, mesh } = await stocked(t)
+    const order = { operationId: 'order-1', timeoutMs: 100 }
+    mesh.fillDisk('north')
+    for (const pauseMs of [0, 0, 1_000, 20_000]) {
+      await mesh.pass(pauseMs)
+      const { code, withdrawal } = await failure(call(here, order))
+      t.same([code, withdrawal?.state], ['OUTCOME_UNKNOWN', 'pending'])
+    }
+    const other = await failure(call(here, { operationId: 'order-2' }))
+    t.same([other.code, other.withdrawal], ['DISK_FULL', undefined])
+    mesh.heal()
+    await mesh.pass(10_000)
+    t.same([(await mesh.passUntil(call(here, order))).state, here.quantity(GEM)], ['durable', 20n])
+  })
+
 t.test('a drain on a hung disk fails, and lists what it has removed', async (t) => {
   const { failure, here, mesh } = await stocked(t)
   here.deposit('minecraft:coal', 5)
