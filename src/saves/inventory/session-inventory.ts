@@ -46,8 +46,8 @@ export class SessionInventory {
   private readonly owed = new Map<string, SaveDebt>()
   /** The counter of each container, for as long as the game keeps the container. */
   private readonly counters = new WeakMap<Container<Amount>, ContainerCounter>()
-  /** The containers that are known to be part of the saved state. */
-  private readonly proven = new WeakSet<Container<Amount>>()
+  /** The containers that are known to be part of the saved state, until the game removes them. */
+  private readonly proven = new Set<string | undefined>()
   private timer: Timer | undefined
   /** Whether a move is under way, so that a container and its storage may disagree. */
   isMoving = false
@@ -137,15 +137,13 @@ export class SessionInventory {
 
   /** Returns the name of a container whose items the state lacks. Each is probed once, when it first has items. */
   findIgnored({ tallies }: SavedStock, state: ProbedState): string | undefined {
-    return withOneLookup(this.containers, () => {
-      for (const [by, { kinds }] of tallies) {
-        const container = this.containerOf(by)!
-        if (this.proven.has(container) || ![...kinds.values()].some(({ count = 0n }) => count > 0n)) continue
-        if (isIgnored(container, state)) return by ?? this.defaultName
-        this.proven.add(container)
-      }
-      return undefined
-    })
+    for (const [by, { kinds }] of tallies) {
+      if (this.proven.has(by) || ![...kinds.values()].some(({ count = 0n }) => count > 0n)) continue
+      if (isIgnored(this.containerOf(by)!, state)) return by ?? this.defaultName
+      this.proven.add(by)
+    }
+    for (const by of this.proven) if (!tallies.has(by)) this.proven.delete(by)
+    return undefined
   }
 
   /** What the game has at present, or had when the session ended. */
