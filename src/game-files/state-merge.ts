@@ -37,9 +37,6 @@ export class StateMerge<State> {
   /** The joined versions of the conflicts: those left to a person, and those on which the resolver has thrown. */
   readonly unresolved: Record<'manual' | 'failed', StateVersion> = { manual: {}, failed: {} }
 
-  /** The state that this server's last merge has replaced, unless the game has changed the result since. */
-  yielded: Uint8Array | undefined
-
   constructor(private readonly rules: MergeRules<State>) {}
 
   begin(content: Content<State>, version: StateVersion, isChanged: boolean): void {
@@ -119,26 +116,12 @@ export class StateMerge<State> {
       this.unresolved[outcome] = joinVersions(this.unresolved[outcome], version)
       return
     }
-    const resolved = this.encode(outcome.state)
-    if (!this.endsSwap(resolved, copy)) this.content = resolved
+    this.content = this.encode(outcome.state)
     // A merge that adds nothing to a later copy is that copy, and must not count as a change against its server's next one.
-    this.isChanged = !(haveSameBytes(this.content!, copy) && includesVersion(version, this.version))
+    this.isChanged = !(haveSameBytes(this.content, copy) && includesVersion(version, this.version))
     this.version = joinVersions(this.version, version)
     this.source = 'merged'
     this.absorbed.push(copy)
-  }
-
-  /**
-   * Servers that save together, and whose resolver prefers the other's state, would exchange their states at every save. When a merge
-   * would only take back what the last one has given up, the server with the greater bytes keeps its state, and the other takes it.
-   */
-  private endsSwap(resolved: Content<State>, copy: StateCopy): boolean {
-    const own = this.content?.bytes
-    const isSwap =
-      haveSameBytes(resolved, { bytes: this.yielded }) &&
-      haveSameBytes(resolved, copy) &&
-      !includesVersion(copy.version, this.version)
-    return isSwap && own !== undefined && Buffer.compare(own, copy.bytes) > 0
   }
 
   private noting<Result>(work: () => Result): Result | undefined {

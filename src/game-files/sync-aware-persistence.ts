@@ -110,8 +110,6 @@ export class SyncAwarePersistence<State> {
     unseen: [],
     unresolved: { manual: {}, failed: {} },
   }
-  /** See `StateMerge.yielded`. */
-  #yielded: Uint8Array | undefined
   #hasReadFile = false
   /** A file that was read late, until it is merged or in the cluster. */
   #onlyInFile: StateCopy | undefined
@@ -222,9 +220,7 @@ export class SyncAwarePersistence<State> {
       .map((copy) => copy.version)
       .reduce(joinVersions, isChanged ? joinVersions(basis.version, decided) : basis.version)
     merge.begin(given, version, isChanged || basis.isChanged)
-    if (!isChanged) merge.yielded = this.#yielded
     merge.takeAll(news)
-    this.#yielded = merge.source === 'merged' ? given.bytes : undefined
     const file = this.#onlyInFile
     // If the resolver has left the conflict with the file open, the cluster must hold what is about to be overwritten.
     if (file && !includesVersion(merge.version, file.version)) {

@@ -181,20 +181,3 @@ t.test(
     )
   },
 )
-
-t.test('servers that save together agree although their resolver prefers the other one', async (t) => {
-  const servers = new VirtualServers(t)
-  const resolver: StateResolver<Titles> = { resolve: (local, remote) => ({ ...local, ...remote }) }
-  const games: { persistence: SyncAwarePersistence<Titles>; state: Titles }[] = []
-  for (const id of ['lobby', 'mine', 'arena']) {
-    const { persistence } = gameOn(await servers.start(id), id, { resolver })
-    games.push({ persistence, state: { vault: `by ${id}`, [id]: 'own' } })
-  }
-  for (let round = 0; round < 6; round++) {
-    const saved = await servers.until(Promise.all(games.map((game) => game.persistence.save(game.state))))
-    for (const [index, game] of games.entries()) game.state = saved[index]!.state!
-    await servers.time.pass(5_000)
-  }
-  t.match(games[0]!.state, { lobby: 'own', mine: 'own', arena: 'own' })
-  for (const { state } of games.slice(1)) t.same(state, games[0]!.state)
-})
