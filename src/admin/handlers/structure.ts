@@ -3,6 +3,7 @@ import type { Environment } from '../../base/ports/environment.js'
 import { Deadline, pause } from '../../base/util/deadline.js'
 import type { Page } from '../../consensus/registry/pages.js'
 import type { Transfer } from '../../consensus/registry/transfer.js'
+import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
 import type { structureRoutes } from '../routes/structure.js'
@@ -60,6 +61,8 @@ export function structureHandlers(
       }
     },
     rename_create: async ({ from, to, merge, timeout_ms: timeoutMs }) => {
+      // The answer reads the storages, and must not fail after the rename has been made.
+      adminAccess(node).requireLoaded()
       const done = await renames.create(from, to, { merge, timeoutMs })
       const found = (await renames.isStored(done.to)) || (await renames.isStored(done.from))
       return { ...toWire(done), found }

@@ -49,8 +49,9 @@ export class Renames {
     return renames.write(former, present, options)
   }
 
-  /** All renames as this server knows them, by former id. */
+  /** All renames as this server knows them, by former id. @throws NotLoadedError */
   list(): ItemRename[] {
+    this.#core.requireLoaded()
     return this.#core.registry.renames.list()
   }
 
@@ -71,8 +72,9 @@ export class Renames {
     await renames.remove(former, rest())
   }
 
-  /** Whether the mesh treats `DIAMOND_SWORD` as `diamond_sword`, as far as this server knows. */
+  /** Whether the mesh treats `DIAMOND_SWORD` as `diamond_sword`, as far as this server knows. @throws NotLoadedError */
   get mergesUpperCase(): boolean {
+    this.#core.requireLoaded()
     return this.#core.registry.renames.mergesUpperCase
   }
 
@@ -121,8 +123,10 @@ export class Renames {
   /**
    * Whether this server sees items that are stored under that id, with any data. For a former id that is false as soon as all
    * servers have moved what they hold.
+   * @throws NotLoadedError
    */
   async isStored(id: string): Promise<boolean> {
+    this.#core.requireLoaded()
     const wanted = this.#core.registry.renames.idOf(id)
     return (await this.#storageWith((each) => each === wanted)) !== undefined
   }

@@ -73,6 +73,9 @@ t.test('a server that has never loaded refuses every read, also after a restart'
     'anchors.at': () => node.anchors.at(new WorldPosition(PLACE.world, PLACE.position)),
     'containerTransfers.at': () => node.containerTransfers.at(PLACE),
     'storages.get': () => node.storages.get('shop'),
+    'renames.list': () => node.renames.list(),
+    'renames.isStored': () => node.renames.isStored('sword'),
+    'renames.mergesUpperCase': () => node.renames.mergesUpperCase,
   }
   for (const [name, read] of Object.entries(reads))
     await t.rejects(mesh.passUntil((async () => read())()), NOT_LOADED, name)
