@@ -219,6 +219,8 @@ export class NodeCore implements StorageHost {
     this.events = createEvents(
       {
         hasDeparted: (server) => this.view.hasDeparted(server),
+        // Subscribers are revived before the start-up check exists, and before anything can have been loaded.
+        hasLoaded: () => !this.start.hasNeverLoaded || this.readiness.reached,
         isReady: () => this.readiness.reached,
         config,
         environment,

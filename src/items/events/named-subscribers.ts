@@ -34,6 +34,8 @@ export interface NamedSubscribersOptions extends Omit<DeliveryOptions, 'kept' | 
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly durableState: Pick<DurableState, 'append' | 'partitions' | 'runningTime' | 'subscribers'>
   readonly absences: Pick<Absences, 'resume' | 'rows'>
+  /** Until then, a replica that is unknown here need not be gone. */
+  readonly hasLoaded: () => boolean
   /** How long published events are kept. */
   readonly retentionMs: number
   /** Whether folds may have ended without this server. A successor of version 0.6.0 keeps no events of the folded replicas. */
@@ -76,6 +78,13 @@ export class NamedSubscribers {
       if (this.isExpired(record)) this.journal(subscribers.delete(record.name))
       else this.reviveOne(record)
     }
+    return [...this.byName.values()]
+  }
+
+  /** Continues with the records of an earlier node of this process that had no disk. */
+  adopt(records: readonly SubscriberRecord[]): NamedSubscriber[] {
+    const usedMs = this.options.durableState.runningTime.nowMs()
+    for (const record of records) if (!this.byName.has(record.name)) this.reviveOne({ ...record, usedMs })
     return [...this.byName.values()]
   }
 
@@ -224,7 +233,7 @@ export class NamedSubscribers {
       usedMs,
       wallMs,
       isComplete,
-      handled: handled.rows(),
+      handled: handled.rows(!this.options.hasLoaded()),
       isListening: delivery.isAttached,
       unnumbered: handled.unnumberedRows(),
       absent: absences.rows(),

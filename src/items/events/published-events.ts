@@ -74,14 +74,14 @@ export class HandledUpTo {
     return this.partitions.get(world === undefined ? SHARED_PARTITION : partitionOfWorld(world))
   }
 
-  /** Returns the position in journal form, without the replicas that are gone and have no events left. */
-  rows(): HandledEvents[] {
+  /** Returns the position in journal form, without the replicas that are gone and have no events left, unless it `keepsAll`. */
+  rows(keepsAll = false): HandledEvents[] {
     this.takeNumbers()
     const rows: HandledEvents[] = []
     for (const [name, numbers] of this.numbers) {
       const partition = this.partitions.get(name)
       const gone = partition ? withoutEvents(partition, numbers.keys()) : [...numbers.keys()]
-      for (const replica of gone) numbers.delete(replica)
+      if (!keepsAll) for (const replica of gone) numbers.delete(replica)
       for (const [replica, number] of numbers) rows.push([name, replica, number])
     }
     return rows

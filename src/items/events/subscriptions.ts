@@ -10,6 +10,7 @@ import {
   type SyncSubscriber,
 } from '../../base/model/subscriber.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
+import type { SubscriberRecord } from '../../durable/subscribers/subscriber-log.js'
 import { Delivery, type DeliveryOptions } from './delivery.js'
 import type { NamedSubscriber, NamedSubscribers } from './named-subscribers.js'
 
@@ -42,6 +43,11 @@ export class Subscriptions {
   /** Restores the named subscribers, whose events are queued from node start even if they attach later. */
   start(): void {
     for (const named of this.options.named.revive()) this.setNamed(named)
+  }
+
+  /** See `NamedSubscribers.adopt`. */
+  adopt(records: readonly SubscriberRecord[]): void {
+    for (const named of this.options.named.adopt(records)) this.setNamed(named)
   }
 
   push(event: SyncEvent): void {

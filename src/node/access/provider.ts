@@ -1,3 +1,4 @@
+import type { SubscriberRecord } from '../../durable/subscribers/subscriber-log.js'
 import { coreOf } from '../internals.js'
 import { awaitFirstLoad } from '../lifecycle/first-load.js'
 import type { MeshNode } from '../mesh-node.js'
@@ -8,9 +9,18 @@ export interface ProviderAccess {
   awaitFirstLoad(): Promise<void>
   /** The changed entries that the node has lost by stopping. */
   droppedWrites(): number
+  /** The positions of the named subscribers, which are final once the node has stopped. */
+  subscribers(): readonly SubscriberRecord[]
+  /** Lets the named subscribers go on where they were on an earlier node. */
+  adoptSubscribers(records: readonly SubscriberRecord[]): void
 }
 
 export function providerAccess(node: MeshNode): ProviderAccess {
   const core = coreOf(node)
-  return { awaitFirstLoad: () => awaitFirstLoad(core), droppedWrites: () => core.droppedWrites }
+  return {
+    awaitFirstLoad: () => awaitFirstLoad(core),
+    droppedWrites: () => core.droppedWrites,
+    subscribers: () => core.durableState.subscribers.all(),
+    adoptSubscribers: (records) => core.events.subscriptions.adopt(records),
+  }
 }

@@ -28,6 +28,7 @@ export function createEvents(
   parts: Pick<NodeParts, 'config' | 'durableState' | 'emitter' | 'environment' | 'names'> & {
     readonly directory: MemberDirectory
     readonly hasDeparted: (server: string) => boolean
+    readonly hasLoaded: () => boolean
     readonly isReady: () => boolean
   },
   host: StorageHost,
@@ -73,6 +74,7 @@ export function createEvents(
     absences,
     environment,
     durableState,
+    hasLoaded: parts.hasLoaded,
     mayHaveMissedFolds,
     missed,
   })

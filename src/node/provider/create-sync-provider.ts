@@ -1,6 +1,7 @@
 import { MemoryBackend } from '../../backends/memory/memory-backend.js'
 import { BackendUnreachableError, ConfigError } from '../../base/model/errors.js'
 import type { ServerIdentity } from '../../base/model/identity.js'
+import type { SubscriberRecord } from '../../durable/subscribers/subscriber-log.js'
 import { providerAccess } from '../access/provider.js'
 import { checkOptions, type MeshNodeOptions } from '../config/config.js'
 import { MeshNode } from '../mesh-node.js'
@@ -47,8 +48,23 @@ export function partsOfProvider(given: SyncConfig): [NodeSource, ProviderDefault
   // Validate now, so that a bad option fails here rather than at the first `connect`.
   checkOptions(options)
   const mayForget = config.backendType === 'MEMORY' || options.durability === 'memory' || !options.backend
-  const source = { identity, open: () => open(options), close: (node: MeshNode) => close(node, mayForget) }
+  const source = { identity, open: opener(options), close: (node: MeshNode) => close(node, mayForget) }
   return [source, { level, maxBatchSize }]
+}
+
+/** Without a disk, only the provider can carry the positions of named subscribers from one of its nodes to the next. */
+function opener(options: MeshNodeOptions): () => Promise<MeshNode> {
+  if (options.dataDir !== undefined) return () => open(options)
+  let subscribers: readonly SubscriberRecord[] = []
+  return async () => {
+    const node = await open(options)
+    const access = providerAccess(node)
+    access.adoptSubscribers(subscribers)
+    node.on('stopped', () => {
+      subscribers = access.subscribers()
+    })
+    return node
+  }
 }
 
 async function open(options: MeshNodeOptions): Promise<MeshNode> {

@@ -44,6 +44,7 @@ function create(log = new SubscriberLog()) {
   const append = () => 1 as JournalPosition
   const named = new NamedSubscribers({
     absences: { resume: () => undefined, rows: () => [] },
+    hasLoaded: () => true,
     mayHaveMissedFolds: false,
     logger,
     missed,

@@ -153,6 +153,28 @@ t.test('connect has what the backend holds, and without a disk it needs that bac
   await t.resolves(until(withDisk.disconnect()), 'its disk keeps the write')
 })
 
+t.test('a named subscriber without a disk goes on where it was at each reconnection', async (t) => {
+  const { connect, time, until } = providersOnBackend()
+  const [hub, shop] = [await connect('hub'), await connect('shop')]
+  const vote = (entityId: string) =>
+    until(hub.publish({ type: 'custom:vote', entityType: 'player', entityId }))
+  const paid: string[] = []
+  shop.subscribe({
+    name: 'rewards',
+    types: ['custom:vote'],
+    onEvent: ({ entityId }) => void paid.push(entityId),
+  })
+  await vote('steve')
+  await time.pass(5_000)
+  for (const player of ['alex', 'kai']) {
+    await until(shop.disconnect())
+    await vote(player)
+    await until(shop.connect({ clusterId: 'test', serverId: 'shop', hostname: '', port: 0 }))
+    await time.pass(5_000)
+  }
+  t.same(paid, ['steve', 'alex', 'kai'])
+})
+
 t.test('disconnect fails only if it drops writes that the program has meant to keep', async (t) => {
   const { backend, connect, time, until } = providersOnBackend()
   const [writer, idle] = [await connect('writer'), await connect('idle')]
