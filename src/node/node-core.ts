@@ -15,6 +15,7 @@ import type { StrongGroup } from '../consensus/group/strong-group.js'
 import type { StoreMigrator } from '../consensus/home/store-migrator.js'
 import type { Registry } from '../consensus/registry/registry.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
+import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
 import type { DiskWatch } from '../durable/health/disk-watch.js'
 import type { LineSender } from '../history/line-sender.js'
@@ -98,6 +99,7 @@ import { StateChanges } from './state-changes.js'
 import type { Monitor } from './status/monitor.js'
 import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
+import { WorldLoads } from './worlds/world-loads.js'
 
 /**
  * Holds the parts of a node, creates them in their order, and starts and stops them. The functions in `assembly` connect
@@ -109,6 +111,7 @@ export class NodeCore implements StorageHost {
   readonly playerCounts = new PlayerCounts()
   readonly storages: StorageHandles
   readonly worlds: HostedWorlds
+  readonly worldLoads: WorldLoads
   readonly checkpoints: Checkpoints
   readonly saves: Saves
   readonly moveGate: MoveGate
@@ -295,6 +298,7 @@ export class NodeCore implements StorageHost {
     )
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
+    this.worldLoads = new WorldLoads(this)
 
     // The strong group and everything built on it.
     const structure = buildStructure(this, parts)
@@ -405,8 +409,15 @@ export class NodeCore implements StorageHost {
     return !this.start.hasNeverLoaded || this.startupCheck.stage === 'loaded'
   }
 
-  requireLoaded(): void {
+  /** Whether it also has a copy of the partition, which for a world comes only from that world's hosts. */
+  hasCopyOf(partition: Partition): boolean {
+    return this.hasLoaded && !this.worldLoads.lacks(partition)
+  }
+
+  requireLoaded(partition?: Partition): void {
     if (!this.hasLoaded) throw new NotLoadedError()
+    if (partition && this.worldLoads.lacks(partition))
+      throw new NotLoadedError(worldOfPartition(partition.name))
   }
 
   groupOf(partition: Partition): WriteGroup {

@@ -111,8 +111,8 @@ export class StorageHandles {
       returningTo: (storage) => core.transfers.returningTo({ storage, world }),
       checkpoints: core.durableState.checkpoints,
       awaitedWithScope: (call, scope) => core.saves.awaitedWithScope(call, scope),
-      requireLoaded: () => core.requireLoaded(),
-      hasLoaded: () => core.hasLoaded,
+      requireLoaded: () => core.requireLoaded(world === undefined ? undefined : partition),
+      hasLoaded: () => core.hasCopyOf(partition),
       hasEnded: () => Boolean(core.stopping) || this.byPartition.get(partition)?.parts !== parts,
       onWatched: (storage, isWatched) => storages.setPinned(storage, isWatched),
     }

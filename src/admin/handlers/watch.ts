@@ -1,3 +1,4 @@
+import { NotLoadedError } from '../../base/model/errors.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { WatchStream } from '../../consensus/registry/watch-stream.js'
@@ -50,7 +51,7 @@ async function watchStorages(
   const watched = new Map<Storage, Promise<void>>()
   let failure: { readonly error: unknown } | undefined
   const look = async (isFirst: boolean) => {
-    for (const { id, world } of node.storageIds()) {
+    for (const { id, world } of isFirst ? node.storageIds() : idsOnceLoaded(node)) {
       if (only.storage !== undefined && id !== only.storage) continue
       const storage = node.storage(id, world === undefined ? {} : { world })
       if (watched.has(storage)) continue
@@ -116,5 +117,15 @@ async function watchEvents(node: MeshNode, send: Send<Watched>, signal: AbortSig
   } finally {
     for (const { name, listener } of listeners) node.off(name, listener)
     node.off('stopped', end)
+  }
+}
+
+/** A world that is being added does not end the watch. A later look finds the new storages. */
+function idsOnceLoaded(node: MeshNode): ReturnType<MeshNode['storageIds']> {
+  try {
+    return node.storageIds()
+  } catch (error) {
+    if (error instanceof NotLoadedError) return []
+    throw error
   }
 }

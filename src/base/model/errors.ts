@@ -160,14 +160,16 @@ export class NotRunningError extends SiloMeshError {
   readonly retryable = true
 }
 
-/** This server has never loaded its mesh, so it cannot tell what is missing from what is empty. Nothing has changed. */
+/** This server has never loaded its mesh, or the world in question, so it cannot tell what is missing from what is empty. Nothing has changed. */
 export class NotLoadedError extends SiloMeshError {
   readonly code = 'NOT_LOADED'
   readonly retryable = true
 
-  constructor() {
+  constructor(world?: string) {
     super(
-      'this server has never loaded its mesh, so it cannot tell what the mesh holds. Try again once it is ready (`await node.ready`), and check its peers and the secret if that takes long',
+      world !== undefined
+        ? `this server has never loaded the world ${world}, so it cannot tell what that holds. Try again once it has reached another host of the world. Start that host if it has stopped, or retire it if it is gone for good`
+        : 'this server has never loaded its mesh, so it cannot tell what the mesh holds. Try again once it is ready (`await node.ready`), and check its peers and the secret if that takes long',
     )
   }
 }

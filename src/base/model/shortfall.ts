@@ -68,7 +68,7 @@ function loadingShortfall(message: string): Shortfall {
 
 export const STILL_LOADING = loadingShortfall('this server is still loading the storages')
 export const NOT_LOADED = loadingShortfall(
-  'this server has not loaded the storages, because it has yet to reach another server',
+  'this server has not loaded the storages, because it has yet to reach another server that has them',
 )
 
 export const STORAGE_LACKS: Shortfall = Object.freeze({

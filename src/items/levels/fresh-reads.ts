@@ -30,7 +30,7 @@ export interface ReadOptions {
 /** A read as the node performs it. With `from`, it catches up with that one server. */
 export type FreshRead = ReadOptions & Pick<LevelRead, 'from'>
 
-const DEFAULT_READ_TIMEOUT_MS = 5_000
+export const DEFAULT_READ_TIMEOUT_MS = 5_000
 /** Reads at a level that may wait at once. */
 export const MAX_WAITING_READS = 65_536
 

@@ -50,7 +50,7 @@ export interface WithdrawalDriversOptions extends Omit<HandOverOptions, 'openWit
   /** Whether this server has stepped aside, and its disk could not record a grant. */
   readonly isStuck: () => boolean
   readonly isLoading: () => boolean
-  readonly hasNotLoaded: () => boolean
+  readonly hasNotLoaded: (partition: Partition) => boolean
 }
 
 /** Manages one `WithdrawalDriver` per hosted partition. */
@@ -258,7 +258,7 @@ export class WithdrawalDrivers {
       conditions: conditions(partition),
       beats: options.beats,
       isLoading: options.isLoading,
-      hasNotLoaded: options.hasNotLoaded,
+      hasNotLoaded: () => options.hasNotLoaded(partition),
       hasRefused: (donor) => this.stuckDonors.has(donor),
       groupOf,
       send: (replica, message) => send(serverOfReplica(replica), message),

@@ -30,6 +30,8 @@ export interface PresenceOptions {
   readonly retireAfterMs: number
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
   readonly decidesAlone: () => boolean
+  /** Makes the writes that must be committed together with the member cell. */
+  readonly onAnnounced?: () => void
 }
 
 /** Waits until another server holds writes of this one. */
@@ -80,6 +82,7 @@ export class Presence {
     const record = this.record(departed)
     const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
     shared.own.setObject(entry, memberToValue(record))
+    this.options.onAnnounced?.()
     durableState.groupOf(shared)
     directory.announced(serverId, record)
     this.isCellDue = false

@@ -43,9 +43,9 @@ export class Worlds {
   }
 
   /**
-   * Starts hosting a world, and keeps hosting it after a restart. Its storages can be used immediately. The call
+   * Starts hosting a world, and keeps hosting it after a restart. Its storages take deposits at once, and refuse reads until they are loaded. The call
    * resolves once this server has caught up with a majority of the world's hosts, or right away for a new world.
-   * @throws ReadLevelNotReachedError, AbortedError: the world was added, but its data is still arriving
+   * @throws ReadLevelNotReachedError, NotLoadedError, AbortedError: the world was added, but its data is still arriving
    * @throws ConflictError while the world is being dropped; OverloadedError, NotRunningError, DiskFullError,
    * JournalFailedError
    */

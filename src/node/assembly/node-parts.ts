@@ -8,6 +8,7 @@ import type { LedgerRecorder } from '../../items/storage/ledger-recorder.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import type { Succession } from '../../mesh/membership/retirement-folds.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { NodeConfig } from '../config/config.js'
 import type { NodeEmitter } from '../node-events.js'
 
@@ -34,6 +35,6 @@ export interface NodeParts {
   readonly canWrite: () => boolean
   /** Whether this server's standing is 'loading'. */
   readonly isLoading: () => boolean
-  /** Whether this server is new, and has no link over which to load the mesh. */
-  readonly hasNotLoaded: () => boolean
+  /** Whether this server has never loaded the partition. */
+  readonly hasNotLoaded: (partition: Partition) => boolean
 }

@@ -91,6 +91,7 @@ export function buildPresence(core: NodeCore, opened: OpenParts): Presence {
     settings: summarizeSettings(config),
     isNewReplica: core.start.isNewReplica,
     admission: config.observer ? 'admitted' : core.start.admission,
+    onAnnounced: () => core.worldLoads.announced(),
     decidesAlone: () => core.strong.decidesAlone,
     usesStandingReports: () => core.standingReport.isAnnounced,
   })
@@ -124,6 +125,7 @@ export function updateReachable(core: NodeCore): void {
   core.settlements.setReachable({ has })
   core.keepers.membersChanged()
   core.lineSender?.membersChanged()
+  core.worldLoads.check()
   core.joining.advance()
   core.consistency.membersMayDiffer()
 }

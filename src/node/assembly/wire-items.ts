@@ -20,7 +20,7 @@ export function nodeParts(core: NodeCore, names: RenamedIds): NodeParts {
     disk: core.disk,
     canWrite: () => core.isWritable,
     isLoading: () => core.readiness.standing === 'loading' || (names.areInDoubt && core.freshness.isAwaited),
-    hasNotLoaded: () => !core.hasLoaded,
+    hasNotLoaded: (partition) => !core.hasCopyOf(partition),
     succession: {
       restores: () => core.retirements.restores(),
       due: (partition: Partition) => core.retirements.due(partition),

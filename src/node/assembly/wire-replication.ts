@@ -30,6 +30,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
       if (core.presence.admission === 'loading' && skipsAdmission(digest)) core.presence.skipAdmission()
       core.readiness.digestHeard()
       core.startupCheck.heardFrom(server, digest, isReport)
+      core.worldLoads.heardFrom(server, digest)
       core.writerIdentity.progressed()
     },
     loadStage: () => core.startupCheck.stage,
@@ -61,6 +62,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
     awaitedReports: (partition) => [
       ...core.view.formerWrites.takeAwaited(partition),
       ...unheardFirstPeers(core),
+      ...core.worldLoads.awaitedReports(partition),
     ],
     hasMemberCell: (server) => core.directory.get(server) !== undefined,
     members: {
@@ -84,6 +86,7 @@ function unheardFirstPeers(core: NodeCore): string[] {
 function merged(core: NodeCore, replica: ReplicaId): void {
   core.view.formerWrites.heardOf(replica)
   for (const part of [core.startupCheck, core.writerIdentity]) part.progressed()
+  core.worldLoads.check()
   core.consistency.merged()
 }
 
@@ -172,6 +175,7 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
     },
     onStage: (stage) => {
       core.gossip.replicator.stageChanged()
+      core.worldLoads.check()
       if (stage === 'loaded') core.joining.loaded()
     },
   })

@@ -1,5 +1,6 @@
 import { BackendUnreachableError, NotRunningError } from '../../base/model/errors.js'
 import { pause } from '../../base/util/deadline.js'
+import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { NodeCore } from '../node-core.js'
 
 /** How long a start waits for its mesh. */
@@ -13,6 +14,8 @@ export function isStarting(core: NodeCore): boolean {
   const { standing } = core.readiness
   const waitedMs = core.environment.clock.monotonicMs() - core.startedMs
   if (standing === 'left' || standing === 'refused' || waitedMs >= FIRST_LOAD_WAIT_MS) return false
+  const { worldLoads } = core
+  if (worldLoads.lacking().length > 0 && (waitedMs < START_WAIT_MS || worldLoads.hasSource())) return true
   // A new server gets anchors and capacities only after its load.
   if (standing === 'ready') return core.start.hasNeverLoaded && core.freshness.isAwaited
   const hasSource = standing === 'loading' || core.backends.some(({ status }) => status.connected)
@@ -30,7 +33,15 @@ export async function awaitFirstLoad(core: NodeCore): Promise<void> {
   while (isStarting(core)) await pause(environment.scheduler, LOOK_EVERY_MS)
   letProcessEnd()
   if (core.stopping) throw new NotRunningError('the node stopped before it was ready')
-  if (core.hasLoaded) return
+  if (core.hasLoaded) {
+    const worlds = core.worldLoads.lacking().map(({ name }) => worldOfPartition(name))
+    if (worlds.length > 0)
+      config.logger.warn(
+        { worlds },
+        'this server refuses reads in these worlds until it has loaded them. Start their other hosts',
+      )
+    return
+  }
   const away = core.backends.map(({ status }) => status).find(({ connected }) => !connected)
   if (away && config.dataDir === undefined)
     throw new BackendUnreachableError(

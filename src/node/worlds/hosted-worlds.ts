@@ -1,9 +1,9 @@
-import { ConflictError, OverloadedError, WorldNotHostedError } from '../../base/model/errors.js'
+import { AbortedError, ConflictError, OverloadedError, WorldNotHostedError } from '../../base/model/errors.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import type { Registry } from '../../consensus/registry/registry.js'
 import { dropPartition, hostPartition } from '../../durable/commit/hosting.js'
 import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
-import type { ReadOptions } from '../../items/levels/fresh-reads.js'
+import { DEFAULT_READ_TIMEOUT_MS, type ReadOptions } from '../../items/levels/fresh-reads.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { heldRows } from '../../mesh/membership/core/host-entry.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
@@ -15,6 +15,7 @@ import type { EventParts } from '../assembly/create-events.js'
 import type { NodeConfig } from '../config/config.js'
 import { MAX_WORLDS } from '../config/node-options.js'
 import type { DisposableRules } from '../lifecycle/disposable.js'
+import type { WorldLoads } from './world-loads.js'
 import { type VisitParts, WorldVisits } from './world-visits.js'
 
 /** The parts of a node that adding and dropping worlds uses. */
@@ -27,6 +28,8 @@ export interface HostingParts extends VisitParts {
   readonly stoppedMembers: StoppedMembers
   readonly stopping: Promise<unknown> | undefined
   readonly view: MeshView
+  readonly worldLoads: WorldLoads
+  requireLoaded(partition: Partition): void
   requireWritable(): void
 }
 
@@ -90,6 +93,7 @@ export class HostedWorlds {
       if (this.list().length >= MAX_WORLDS)
         throw new OverloadedError(`a server hosts at most ${MAX_WORLDS} worlds`)
       const position = hostPartition(core.durableState, name)
+      core.worldLoads.added(core.partition(name)!)
       if (isVisited) await this.visits.end(name)
       const partition = core.partition(name)!
       partition.takes = 'everything'
@@ -100,7 +104,14 @@ export class HostedWorlds {
     }
     const partition = core.partition(name)
     if (partition?.takes !== 'everything') throw new ConflictError(`${world} is being dropped here`)
+    const untilMs = core.environment.clock.monotonicMs() + (options.timeoutMs ?? DEFAULT_READ_TIMEOUT_MS)
     await core.read(partition, { ...options, level: 'QUORUM' }, () => undefined)
+    // A majority may consist of hosts that have not loaded the world either.
+    const isOver = () =>
+      !core.worldLoads.lacks(partition) || !core.isWritable || options.signal?.aborted === true
+    if (!isOver()) await holdsWithin(core.environment, isOver, untilMs - core.environment.clock.monotonicMs())
+    if (options.signal?.aborted && core.worldLoads.lacks(partition)) throw new AbortedError('read aborted')
+    core.requireLoaded(partition)
     core.events.storage.hostingChanged()
     await this.hosts.whenEntered()
   }
@@ -206,6 +217,7 @@ export class HostedWorlds {
     environment.probe?.hostingChanged?.({ partition: partition.name, isHosted: false })
     settlements.forget(partition)
     view.formerWrites.forget(partition)
+    this.core.worldLoads.dropped(partition)
     events.storage.hostingChanged()
     this.onDropped(partition)
     await durableState.whenDurable(position)

@@ -175,6 +175,17 @@ t.test('a named subscriber without a disk goes on where it was at each reconnect
   t.same(paid, ['steve', 'alex', 'kai'])
 })
 
+t.test('a new host loads a world from the backend while its other host is stopped', async (t) => {
+  const { connect, time, until } = providersOnBackend()
+  const host = { dataDir: '/data', worlds: ['nether'] }
+  const first = await connect('first', host)
+  first.node.storage('shop', { world: 'nether' }).deposit('sword', 10)
+  await time.pass(5_000)
+  await until(first.disconnect())
+  const { node } = await connect('second', host)
+  t.equal(node.storage('shop', { world: 'nether' }).quantity('sword'), 10n)
+})
+
 t.test('disconnect fails only if it drops writes that the program has meant to keep', async (t) => {
   const { backend, connect, time, until } = providersOnBackend()
   const [writer, idle] = [await connect('writer'), await connect('idle')]

@@ -26,7 +26,7 @@ async function link(mesh: TestMesh, node: MeshNode, from: End, to: End): Promise
 }
 
 function held(node: MeshNode, { storage, world }: End): bigint {
-  return node.worlds.list().includes(world) ? node.storage(storage, { world }).quantity(ORE) : 0n
+  return node.worlds.list().includes(world) ? node.storage(storage, { world }).visible(ORE) : 0n
 }
 
 /** All that there is, as far as the hosts of the worlds and their audits say. */
