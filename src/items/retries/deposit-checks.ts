@@ -26,6 +26,8 @@ export interface DepositCheckPorts {
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** The other hosts of the partition that are in reach, and know these checks. */
   readonly serversToAsk: (partition: Partition) => readonly string[]
+  /** Whether this server refuses deposits because of its disk. */
+  readonly isAside: () => boolean
   /** Sends a message after this server's durable writes. It may get lost. */
   readonly send: (server: string, message: Uint8Array) => void
 }
@@ -110,11 +112,19 @@ export class DepositChecks {
   /** The asker repeats a request that gets no answer. */
   private answer(server: string, request: CheckRequest): void {
     const partition = this.ports.partitions.get(request.partition)
-    const asker = partition?.replica(request.asker)
-    // While a replica's cells are still arriving, some of its operation ids may be missing.
-    if (!partition || !asker || !isComplete(asker) || this.rivals.hasUnnumberedRival(partition)) return
+    const seen = partition && this.seen(partition, request)
+    if (!partition || seen === undefined) return
     const { known: written, replica } = partition.ownReplica
-    this.ports.send(server, encodeMessage(answerToTuple({ ...request, seen: asker.known, replica, written })))
+    this.ports.send(server, encodeMessage(answerToTuple({ ...request, seen, replica, written })))
+  }
+
+  /** How far this server can vouch for the asker's operation ids. */
+  private seen(partition: Partition, request: CheckRequest): number | undefined {
+    // A sick disk may merge nothing for hours. It admits no new rival either, so only its own open checks are worth a wait.
+    if (this.ports.isAside() && this.isIdle) return request.upTo
+    const asker = partition.replica(request.asker)
+    // While a replica's cells are still arriving, some of its operation ids may be missing.
+    return asker && isComplete(asker) && !this.rivals.hasUnnumberedRival(partition) ? asker.known : undefined
   }
 
   private create(partition: Partition, held: HeldDeposits): Checking {
@@ -152,8 +162,8 @@ export class DepositChecks {
     if (nextAtMs === undefined) this.checking.delete(held)
     else checking.timer = scheduler.after(nextAtMs - nowMs, () => this.advance(checking))
     if (begun && !ended.includes(begun)) this.awaitNumber(checking, begun)
-    for (const server of toAsk)
-      this.ports.send(server, encodeMessage(requestToTuple({ partition: partition.name, asker: replica })))
+    const request = { partition: partition.name, asker: replica, upTo: partition.ownReplica.known }
+    for (const server of toAsk) this.ports.send(server, encodeMessage(requestToTuple(request)))
     if (ended.length > 0) this.rivals.holdDuplicates()
     for (const check of ended) this.release(checking, check)
   }
@@ -164,7 +174,7 @@ export class DepositChecks {
       .numbered.waitOut()
       .then(
         ({ number }) => {
-          checking.deposits.numbered(check, number)
+          checking.deposits.numbered(check, number, this.nowMs())
           this.advanceSoon(checking)
         },
         // A failed journal is reported to the callers of the deposits, and the check ends at its limit.

@@ -1,4 +1,5 @@
 import { isOlderVersion } from '../../base/util/older-version.js'
+import { SILENCE_GRACE_MS } from '../../items/retries/core/unchecked-deposits.js'
 import { DuplicateWatch } from '../../items/retries/duplicate-watch.js'
 import type { StorageHost } from '../../items/storage/storage-host.js'
 import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drivers.js'
@@ -16,6 +17,10 @@ export function createDuplicateWatch(
   versionOf: (server: string) => string | undefined,
 ): DuplicateWatch {
   const { config, durableState, emitter, gossip, knowsRenames, recorder, view } = parts
+  const isInReach = (server: string) =>
+    view.isHeard(server)
+      ? gossip.linkTo(server) !== undefined
+      : gossip.membership.hasJustFallenSilent(server, SILENCE_GRACE_MS, host.environment.clock.monotonicMs())
   const watch = new DuplicateWatch({
     host,
     recorder,
@@ -27,10 +32,11 @@ export function createDuplicateWatch(
     withdrawals: (partition) => withdrawals.of(partition),
     serversToAsk: (partition) =>
       view.knownServers(partition.name).filter((server) => {
-        if (server === config.serverId || !view.isHeard(server) || !gossip.linkTo(server)) return false
+        if (server === config.serverId || !isInReach(server)) return false
         const knowsChecks = !isOlderVersion(versionOf(server) ?? CHECKS_SINCE_VERSION, CHECKS_SINCE_VERSION)
         return knowsChecks && exchangesDeltas(parts, partition, server)
       }),
+    isAside: () => parts.disk.isAside,
     send(server, message) {
       gossip.sendAhead(server)
       gossip.linkTo(server)?.sendControl(message)

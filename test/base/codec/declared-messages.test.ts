@@ -259,13 +259,14 @@ t.test('the stored entries of trust keep their bytes', async (t) => {
 })
 
 t.test('the checks of deposits keep their bytes', async (t) => {
-  const request = { partition: 'p', asker: 'a@1' }
-  const answer = { ...request, seen: 7, replica: 'b@2', written: 8 }
+  const subject = { partition: 'p', asker: 'a@1' }
+  const request = { ...subject, upTo: 6 }
+  const answer = { ...subject, seen: 7, replica: 'b@2', written: 8 }
   checkBytes(
     t,
     (value: check.CheckRequest) => encodeMessage(check.requestToTuple(value)),
     (bytes) => check.requestFromTuple(decodeTuple(bytes)),
-    [[request, '831833617063614031']],
+    [[request, '84183361706361403106']],
   )
   checkBytes(
     t,

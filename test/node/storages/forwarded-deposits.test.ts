@@ -1,6 +1,7 @@
 import t from 'tap'
-import { MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { MemoryBackend, type MeshNode, OverloadedError } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
+import type { TestMesh } from '../../../src/testing.js'
 import { meshAfter, virtualMesh } from '../virtual-mesh.js'
 
 const KEY = 'minecraft:key'
@@ -79,14 +80,89 @@ t.test('a server with nobody in reach withholds nothing', async (t) => {
   t.ok(mailboxOf(nodes[0]).tryWithdraw(KEY, 2))
 })
 
-t.test('a server that has just been cut off does not keep a take from the items', async (t) => {
+t.test('a server that has just been cut off keeps a take from the items for ten seconds', async (t) => {
   const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
   const [a, b] = nodes
   for (const other of 'ab') mesh.cut('c', other)
   for (const node of [a, b]) mailboxOf(node).deposit(KEY, 2, VOTE)
+  t.equal(await mesh.passUntil(collect(a)), 0n, 'it may only be frozen')
+  await mesh.pass(1_000)
   t.equal(await mesh.passUntil(collect(a)), 2n)
   await mesh.pass(10_000)
   t.equal(await mesh.passUntil(collect(b)), 0n, 'and the others still agree on one deposit')
+})
+
+for (const [fault, strike] of Object.entries({
+  crashed: (mesh: TestMesh) => mesh.crash('c'),
+  'a hung disk': (mesh: TestMesh) => mesh.stallDisk('c'),
+  'a full disk': (mesh: TestMesh) => mesh.fillDisk('c'),
+}))
+  t.test(`a bystander that has ${fault} does not keep a take from the items`, async (t) => {
+    const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+    const [a, , c] = nodes
+    strike(mesh)
+    if (fault !== 'crashed') mailboxOf(c).deposit('minecraft:coal', 1)
+    for (const operationId of ['first', 'second']) {
+      mailboxOf(a).deposit(KEY, 2, { operationId })
+      t.equal(await mesh.passUntil(collect(a)), 2n)
+      await mesh.pass(20_000)
+    }
+  })
+
+/** The server `b` is late from the moment of its deposit. The times are virtual. */
+const DELAYS = {
+  'a slow disk': (mesh: TestMesh) => {
+    mesh.stallDisk('b', { syncMs: 2_500 })
+    return mesh.pass(10_000)
+  },
+  'a hung disk': (mesh: TestMesh) => {
+    mesh.stallDisk('b')
+    return mesh.pass(25_000)
+  },
+  'a freeze': (mesh: TestMesh) => mesh.freeze('b', 8_000),
+}
+
+for (const [fault, delay] of Object.entries(DELAYS))
+  for (const order of ['bc', 'cb'])
+    t.test(`a vote pays once although ${fault} delays a server (${order})`, async (t) => {
+      const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+      const [a, b, c] = nodes
+      let paid = 0n
+      let isPlaying = true
+      const play = async (name: string, node: MeshNode) => {
+        for (; isPlaying; await mesh.sleep(name, 100)) {
+          try {
+            paid += mailboxOf(node).tryWithdraw(KEY, 2)?.amount ?? 0n
+          } catch (error) {
+            if (!(error instanceof OverloadedError)) throw error
+          }
+        }
+      }
+      if (order === 'cb') mailboxOf(c).deposit(KEY, 2, VOTE)
+      await mesh.pass(1)
+      mailboxOf(b).deposit(KEY, 2, VOTE)
+      if (order === 'bc') mailboxOf(c).deposit(KEY, 2, VOTE)
+      const playing = Promise.all([play('b', b), play('c', c)])
+      await delay(mesh)
+      mesh.heal()
+      await mesh.pass(45_000)
+      isPlaying = false
+      await mesh.passUntil(playing)
+      t.same([paid, mailboxOf(a).quantity(KEY), a.duplicates.list()], [2n, 0n, []])
+    })
+
+t.test('a rival on a disk that hangs for good withholds a deposit for half a minute', async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  const [a, b] = nodes
+  mesh.stallDisk('b')
+  for (const node of [a, b]) mailboxOf(node).deposit(KEY, 2, VOTE)
+  await mesh.pass(28_000)
+  t.notOk(mailboxOf(a).tryWithdraw(KEY, 2))
+  await mesh.pass(4_000)
+  t.ok(mailboxOf(a).tryWithdraw(KEY, 2))
+  mailboxOf(a).deposit(KEY, 1, { operationId: 'next' })
+  t.equal(await mesh.passUntil(collect(a)), 1n, 'and no later one')
+  mesh.heal()
 })
 
 t.test('a duplicate stays withheld while no majority lets its server take it back', async (t) => {

@@ -9,6 +9,8 @@ import { meshAfter } from '../virtual-mesh.js'
 
 const DIAMOND = 'minecraft:diamond'
 const ORDER = { operationId: 'order-1' }
+/** Deposits under an id are withheld until a server that is cut off has been silent for this long. */
+const UNTIL_OUT_OF_REACH_MS = 11_000
 const vaultOf = (node: MeshNode) => node.storage('vault')
 
 const meshOf = (t: Test, names: string, options: TestNodeOptions = {}) => meshAfter(t, 3_000, names, options)
@@ -106,6 +108,7 @@ t.test('a time without a majority does not count as waiting for the rights to a 
   const { mesh, nodes } = await meshOf(t, 'abcde', { logger })
   const [a, b, c] = nodes
   for (const name of 'bcde') mesh.cut('a', name)
+  await mesh.pass(UNTIL_OUT_OF_REACH_MS)
   // Some duplicates must wait for their turn.
   const count = MAX_TAKE_BACKS + 8
   for (const node of [a, b]) {
@@ -138,7 +141,7 @@ t.test('a deposit is taken back with borrowed rights, and a shortfall stays', as
   vaultOf(a).deposit(DIAMOND, 64, ORDER)
   await mesh.pass(10)
   vaultOf(b).deposit(DIAMOND, 64, ORDER)
-  await mesh.pass(5_000)
+  await mesh.pass(UNTIL_OUT_OF_REACH_MS)
   t.ok(vaultOf(a).tryWithdraw(DIAMOND, 140))
   t.ok(vaultOf(b).tryWithdraw(DIAMOND, 164))
   await heal()

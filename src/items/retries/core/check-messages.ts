@@ -8,14 +8,19 @@ import type { ReplicaId } from '../../../base/model/identity.js'
 import { expectReplica } from '../../../mesh/gossip/core/messages.js'
 import { MAX_PARTITION_LENGTH } from '../../../state/model/limits.js'
 
-export interface CheckRequest {
+interface CheckSubject {
   readonly partition: string
   readonly asker: ReplicaId
 }
 
+export interface CheckRequest extends CheckSubject {
+  /** The asker's writes up to this number include the deposits. */
+  readonly upTo: number
+}
+
 /** It stays true however late it arrives, so it needs no number of a request. */
-export interface CheckAnswer extends CheckRequest {
-  /** The sender knows the asker's operation ids up to this number, and applies none of them again. */
+export interface CheckAnswer extends CheckSubject {
+  /** The sender knows the asker's operation ids up to this number, and applies none of them again. Or its disk makes it refuse all deposits. */
   readonly seen: number
   readonly replica: ReplicaId
   /** The sender's writes up to this number include all that it has done under those ids. */
@@ -23,13 +28,16 @@ export interface CheckAnswer extends CheckRequest {
 }
 
 const replica = (name: string) => field.plain((value) => expectReplica(value, name))
-const REQUEST_FIELDS = {
+const SUBJECT_FIELDS = {
   partition: field.string('depositCheck.partition', MAX_PARTITION_LENGTH),
   asker: replica('depositCheck.asker'),
 }
-const REQUEST = record<CheckRequest>('depositCheck', REQUEST_FIELDS)
+const REQUEST = record<CheckRequest>('depositCheck', {
+  ...SUBJECT_FIELDS,
+  upTo: field.uint('depositCheck.upTo'),
+})
 const ANSWER = record<CheckAnswer>('depositAnswer', {
-  ...REQUEST_FIELDS,
+  ...SUBJECT_FIELDS,
   seen: field.uint('depositAnswer.seen'),
   replica: replica('depositAnswer.replica'),
   written: field.uint('depositAnswer.written'),

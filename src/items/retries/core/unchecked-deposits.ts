@@ -5,10 +5,12 @@ import type { ItemPlace } from '../../withdrawals/core/effects.js'
 import type { CheckAnswer } from './check-messages.js'
 
 /**
- * A server that has not answered for this long counts as cut off. The time outlasts the numbering hold of a restarted
- * server, and ends before the default timeout of a take.
+ * A server that is in reach answers late if its disk is slow, which is just when it may hold a rival. It gets this long
+ * once the deposits have their number, and this server's own disk gets as long to give them one.
  */
-export const CHECK_LIMIT_MS = 4_000
+export const CHECK_LIMIT_MS = 30_000
+/** A server that has fallen silent may only be frozen, so it stays in reach for this long after the failure detector has given it up. */
+export const SILENCE_GRACE_MS = 5_000
 /** While nobody wants the items, a check gathers deposits for this long. Each server to ask prolongs that, which bounds the messages. */
 const GATHER_MS = 250
 const GATHER_MS_PER_SERVER = 50
@@ -22,6 +24,8 @@ export interface Check {
   readonly amounts: Map<string, ItemPlace & { amount: Quantity }>
   /** When it gathers no more deposits, and begins. */
   beginsAtMs: number
+  /** When it ends although answers are missing. */
+  endsAtMs: number
   /** The sequence number that covers the deposits, once they have one. */
   number: number | undefined
   /** The first answer of each server that has seen them. */
@@ -29,7 +33,7 @@ export interface Check {
 }
 
 export interface UncheckedDepositsPorts {
-  /** The other servers that can be asked now. */
+  /** The other servers that are in reach now. */
   servers(): readonly string[]
   hasWritesUpTo(replica: ReplicaId, number: number): boolean
 }
@@ -68,7 +72,13 @@ export class UncheckedDeposits {
       const { length } = this.ports.servers()
       if (length === 0) return false
       const beginsAtMs = nowMs + GATHER_MS + GATHER_MS_PER_SERVER * length
-      this.gathering = { amounts: new Map(), beginsAtMs, number: undefined, answers: new Map() }
+      this.gathering = {
+        amounts: new Map(),
+        beginsAtMs,
+        endsAtMs: Number.POSITIVE_INFINITY,
+        number: undefined,
+        answers: new Map(),
+      }
     }
     const key = `${place.storage}\n${place.item}`
     const sum = this.gathering.amounts.get(key)
@@ -86,8 +96,9 @@ export class UncheckedDeposits {
     return true
   }
 
-  numbered(check: Check, number: number): void {
+  numbered(check: Check, number: number, nowMs: number): void {
     check.number = number
+    check.endsAtMs = nowMs + CHECK_LIMIT_MS
     this.askAtMs = 0
   }
 
@@ -100,12 +111,10 @@ export class UncheckedDeposits {
     const begun = this.begin(nowMs)
     // After a stall of this process, the answers may be waiting unread, so that time does not count against the others.
     const stalledMs = nowMs - this.advancedAtMs - 2 * ASK_AGAIN_MS.most
-    for (const check of this.running) if (check !== begun && stalledMs > 0) check.beginsAtMs += stalledMs
+    for (const check of this.running) if (check !== begun && stalledMs > 0) check.endsAtMs += stalledMs
     this.advancedAtMs = nowMs
     const servers = this.running.length > 0 ? this.ports.servers() : []
-    const ended = this.running.filter(
-      (check) => nowMs - check.beginsAtMs >= CHECK_LIMIT_MS || this.isAnswered(check, servers),
-    )
+    const ended = this.running.filter((check) => nowMs >= check.endsAtMs || this.isAnswered(check, servers))
     this.running = this.running.filter((check) => !ended.includes(check))
     const newest = this.running.at(-1)
     if (!newest) return { begun, ended, toAsk: [], nextAtMs: this.gathering?.beginsAtMs }
@@ -134,6 +143,7 @@ export class UncheckedDeposits {
     const check = this.gathering
     if (!check || nowMs < check.beginsAtMs) return undefined
     check.beginsAtMs = nowMs
+    check.endsAtMs = nowMs + CHECK_LIMIT_MS
     this.gathering = undefined
     this.running.push(check)
     return check
