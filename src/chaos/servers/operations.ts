@@ -1,4 +1,4 @@
-import type { SiloMeshError } from '../../base/model/errors.js'
+import { OutcomeUnknownError, type SiloMeshError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import type { Withdrawal } from '../../items/withdrawals/withdrawal.js'
@@ -19,6 +19,8 @@ import type { Witness } from './witness.js'
 const RIGHTS_TIMEOUT_MS = 500
 const MAJORITY_TIMEOUT_MS = 2_000
 const HOLD_MS = 10
+/** How often, and how many times, a cashier looks whether the mesh has checked the id of its deposit. */
+const CHECK_POLLS = { everyMs: 20, most: 1_000 } as const
 
 /** What has become known of an operation. */
 type Known = Readonly<Record<string, unknown>>
@@ -107,12 +109,32 @@ export class Operations {
   private async withdraw(operation: Operation & { readonly type: 'withdraw' }): Promise<Known> {
     const { id, storage, item, amount, mode } = operation
     const options = { operationId: id, mode, timeoutMs: RIGHTS_TIMEOUT_MS }
+    if (operation.within !== undefined) await this.awaitCheck(operation)
     const isHeld = operation.within !== undefined && this.node.status().numberingHeld
-    const taken = await this.node.storage(storage).withdraw(item, amount, options)
+    const taken = await this.node
+      .storage(storage)
+      .withdraw(item, amount, options)
+      .catch((error: unknown) => {
+        // The timeout is meant for the rights. A disk that is slower has not refused the withdrawal.
+        if (error instanceof OutcomeUnknownError && error.withdrawal) return error.withdrawal as Withdrawal
+        throw error
+      })
     await taken.durable
     if (taken.kind === 'backed') return { backed: true }
     this.settleLater(id, taken)
     return { backed: false, withdrawal: taken.id, ...(isHeld && { numberingHeld: true }) }
+  }
+
+  /** A deposit under an operation id gives its server the rights only once the others have seen that id. */
+  private async awaitCheck({
+    amount,
+    item,
+    storage,
+  }: Operation & { readonly type: 'withdraw' }): Promise<void> {
+    const purse = this.node.storage(storage)
+    const isWithheld = () => purse.takeable(item) < amount && Boolean(purse.shortfall(item).locked?.unsaved)
+    for (let polls = 0; polls < CHECK_POLLS.most && isWithheld(); polls++)
+      await pause(this.environment.scheduler, CHECK_POLLS.everyMs)
   }
 
   /** The client does not wait for the settlement, which may take as long as a cut lasts. */
