@@ -4,8 +4,9 @@ import { createSyncProvider, type SyncProvider } from 'silo-mesh'
 /** This function depends only on `SyncProvider`, so it runs on every backend. */
 async function sell(provider: SyncProvider, lot: string): Promise<void> {
   const number = await provider.incrementCounter('sales', 1)
-  await provider.executeAtomic(`auction:${lot}`, async () => {
-    // A lock's holder has what the earlier holders wrote, whichever server they were on.
+  await provider.executeAtomic(`auction:${lot}`, async ({ mayLackWrites }) => {
+    if (mayLackWrites) throw new Error(`a server that is away may have sold ${lot}`)
+    // Otherwise a lock's holder has what the earlier holders wrote, whichever server they were on.
     if (await provider.getState(`sold:${lot}`)) return
     await provider.setState(`sold:${lot}`, Buffer.from(String(number)), { timeToLiveMs: 3_600_000 })
     await provider.publish({ type: 'custom:sold', entityType: 'lot', entityId: lot })

@@ -53,7 +53,9 @@ for await (const page of chest.watch({ limit: 54 })) {
 log(await onClick(session, 'chest', 'emerald'))
 
 // Servers that start together would each find the shop empty, so they take turns.
-await node.locks.executeAtomic('stock the shop', () => {
+await node.locks.executeAtomic('stock the shop', ({ mayLackWrites }) => {
+  // An earlier holder has gone away, and its stock may arrive when it is back.
+  if (mayLackWrites) return
   const shop = node.storage('shop')
   // New stock comes out of no save, so a one-sided deposit is right for it.
   if (shop.quantity('diamond') === 0n) shop.deposit('diamond', 1)

@@ -80,6 +80,36 @@ t.test('a holder that crashed with its writes holds the lock up until it returns
   t.same(await mesh.passUntil(look(a)), WHOLE)
 })
 
+for (const fault of ['is cut off', 'crashes'])
+  t.test(`a shop that heeds mayLackWrites is stocked once although the first holder ${fault}`, async (t) => {
+    const { mesh, nodes } = await meshOf(t, 'abc')
+    const [a, b, c] = nodes
+    const stock = (node: MeshNode, afterwards: () => void = () => undefined) =>
+      node.locks.executeAtomic(
+        'shop',
+        ({ mayLackWrites }) => {
+          const shop = node.storage('shop')
+          if (!mayLackWrites && shop.quantity('sword') === 0n) shop.deposit('sword', 10)
+          afterwards()
+        },
+        { timeoutMs: 50_000 },
+      )
+    const first = t.rejects(
+      stock(c, () => {
+        for (const other of 'ab') mesh.cut('c', other)
+      }),
+    )
+    await mesh.passUntil(first)
+    if (fault === 'crashes') mesh.crash('c', { losePower: true })
+    await mesh.passUntil(stock(b))
+    t.equal(b.storage('shop').quantity('sword'), 0n)
+    mesh.heal()
+    if (fault === 'crashes') await mesh.start('c')
+    await mesh.pass(30_000)
+    await mesh.passUntil(stock(b))
+    t.equal(a.storage('shop').quantity('sword'), 10n)
+  })
+
 t.test('writes that are lost for good are reported, and block nobody', async (t) => {
   const { mesh, nodes } = await meshOf(t, 'ac')
   const [a] = nodes
