@@ -23,6 +23,17 @@ export interface Reach {
   readonly isLoading?: boolean
 }
 
+/** The parts of an unsaved amount that are not known to be insertions. */
+export interface UnsavedCauses {
+  /** This server's deposits under operation ids. */
+  readonly deposits: bigint
+  /** What other servers withhold, whose answers do not say why. */
+  readonly unknown: bigint
+}
+
+const ALL_INSERTIONS: UnsavedCauses = { deposits: 0n, unknown: 0n }
+const COMPARING = 'withheld while the servers compare operation ids'
+
 /** Says what keeps a replica's rights from this server, or returns undefined if asking for them is enough. */
 export function obstacleTo(
   replica: ReplicaId,
@@ -47,7 +58,7 @@ export function lockedItems(
   rights: ReadonlyMap<ReplicaId, Quantity>,
   reach: Reach,
   unsaved = 0n,
-  heldDeposits = 0n,
+  causes = ALL_INSERTIONS,
 ): LockedItems {
   const holdings = [...rights].map(([replica, held]) => ({
     replica,
@@ -75,15 +86,17 @@ export function lockedItems(
     amount,
     holders,
     ...(unsaved > 0n && { unsaved }),
-    message: describe(amount, holders, unsaved, heldDeposits),
+    message: describe(amount, holders, unsaved, causes),
   })
 }
 
-/** `held` is what this server withholds of deposits under operation ids, which count as unsaved too. */
-export function describeUnsaved(amount: bigint, held: bigint): string {
-  const deposits = held < amount ? held : amount
-  const parts = amount > deposits ? [`${are(amount - deposits)} not saved yet`] : []
-  if (deposits > 0n) parts.push(`${are(deposits)} withheld while the servers compare operation ids`)
+export function describeUnsaved(amount: bigint, causes: UnsavedCauses): string {
+  const deposits = BigInt(lesser(causes.deposits, amount))
+  const unknown = BigInt(lesser(causes.unknown, amount - deposits))
+  const insertions = amount - deposits - unknown
+  const parts = insertions > 0n ? [`${are(insertions)} not saved yet`] : []
+  if (deposits > 0n) parts.push(`${are(deposits)} ${COMPARING}`)
+  if (unknown > 0n) parts.push(`${are(unknown)} not saved yet, or ${COMPARING}`)
   return parts.join('; ')
 }
 
@@ -91,12 +104,17 @@ function are(amount: bigint): string {
   return `${amount} ${amount === 1n ? 'is' : 'are'}`
 }
 
-function describe(total: bigint, holders: readonly ItemHolder[], unsaved: bigint, held: bigint): string {
+function describe(
+  total: bigint,
+  holders: readonly ItemHolder[],
+  unsaved: bigint,
+  causes: UnsavedCauses,
+): string {
   const parts = holders.map(
     ({ amount, serverId, state }) => `${are(amount)} with server ${serverId}, ${CLAUSES[state]}`,
   )
   const rest = holders.reduce((left, { amount }) => left - amount, total - unsaved)
-  if (unsaved > 0n) parts.push(describeUnsaved(unsaved, held))
+  if (unsaved > 0n) parts.push(describeUnsaved(unsaved, causes))
   if (rest > 0n) parts.push(`${are(rest)} with other servers`)
   return parts.join('; ')
 }

@@ -49,7 +49,7 @@ import type { Reachable, SettlementConditions } from './core/settlement-conditio
 import type { AlsoWrite } from './core/withdraw-request.js'
 import { dryRun, notBacked, tooFew } from './dry-run.js'
 import { LoadWait } from './load-wait.js'
-import { describeUnsaved, lockedItems, obstacleTo, type Reach } from './locked-items.js'
+import { describeUnsaved, lockedItems, obstacleTo, type Reach, type UnsavedCauses } from './locked-items.js'
 import { Rationer, type RationerPorts } from './rationer.js'
 import { ReachWatch } from './reach-watch.js'
 import { reportSettlement } from './report-settlement.js'
@@ -277,15 +277,20 @@ export class WithdrawalDriver {
   /** Adds to the error of a withdrawal that some of its items are not saved yet, if that is so. */
   explainUnsaved(error: InsufficientRightsError, entry: EntryRow, spender: string | undefined): void {
     const unsaved = this.unsaved(entry, spender)
-    if (unsaved > 0n) error.message += `. ${describeUnsaved(unsaved, this.heldDeposits(entry))}`
+    if (unsaved > 0n) error.message += `. ${describeUnsaved(unsaved, this.unsavedCauses(entry))}`
   }
 
   private unsaved(entry: EntryRow, spender: string | undefined): bigint {
     return BigInt(this.settlement.unsaved(entry, spender, this.nowMs()).amount)
   }
 
-  private heldDeposits(entry: EntryRow): bigint {
-    return BigInt(this.settlement.withheld.allHeld(entry))
+  private unsavedCauses(entry: EntryRow): UnsavedCauses {
+    const { amount, failing } = this.settlement.unsavedElsewhere(entry, this.nowMs())
+    // Only a save can be known to fail.
+    return {
+      deposits: BigInt(this.settlement.withheld.allHeld(entry)),
+      unknown: BigInt(amount) - BigInt(failing),
+    }
   }
 
   private lockedBeyond(entry: EntryRow, obtainable: Quantity, unsaved = 0n): LockedItems | undefined {
@@ -296,7 +301,7 @@ export class WithdrawalDriver {
           this.entries.rightsOf(entry),
           this.reach,
           BigInt(lesser(unsaved, amount)),
-          this.heldDeposits(entry),
+          this.unsavedCauses(entry),
         )
       : undefined
   }

@@ -72,6 +72,16 @@ t.test('only the deposit is withheld, and only until its check has ended', async
   t.match(shortfall, { message: /^1 is withheld while/, locked: { unsaved: 1n } })
 })
 
+t.test("a take that times out on another server's deposit names that cause too", async (t) => {
+  const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
+  const [a, b] = nodes
+  for (const other of 'ab') mesh.cut('c', other)
+  mailboxOf(a).deposit(KEY, 2, VOTE)
+  await mesh.pass(500)
+  const { shortfall } = await mesh.passUntil(mailboxOf(b).take(KEY, 2, { timeoutMs: 1_000 }))
+  t.equal(shortfall?.message, '2 are not saved yet, or withheld while the servers compare operation ids')
+})
+
 t.test('a server with nobody in reach withholds nothing', async (t) => {
   const { mesh, nodes } = await meshAfter(t, 8_000, 'abc')
   for (const other of 'bc') mesh.cut('a', other)

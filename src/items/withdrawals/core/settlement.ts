@@ -54,7 +54,7 @@ import { type ConflictResolver, lowerIdResolver, requiresPerson } from './resolv
 import type { RationingConditions, Reachable } from './settlement-conditions.js'
 import { ALL_CERTAIN, type SettlementConditions } from './settlement-conditions.js'
 import type { AlsoWrite, WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
-import { type Unsaved, WithheldRights } from './withheld-rights.js'
+import { NOTHING_UNSAVED, type Unsaved, WithheldRights } from './withheld-rights.js'
 
 export type { WithdrawOutcome, WithdrawRequest } from './withdraw-request.js'
 
@@ -246,10 +246,17 @@ export class Settlement implements RowHolder {
   /** What is withheld from the spender, here and on the servers that have been asked a moment ago. */
   unsaved(entry: EntryRow, spender: string | undefined, nowMs: number): Unsaved {
     const here = this.withheld.unsaved(entry, spender)
+    const there = this.unsavedElsewhere(entry, nowMs)
+    if (there === NOTHING_UNSAVED) return here
+    return {
+      amount: addQuantities(here.amount, there.amount),
+      failing: addQuantities(here.failing, there.failing),
+    }
+  }
+
+  unsavedElsewhere(entry: EntryRow, nowMs: number): Unsaved {
     const state = this.items.get(entry)
-    if (!state?.isInProgress) return here
-    const { amount, failing } = state.borrowing('claim').unsaved(this.reachable, nowMs)
-    return { amount: addQuantities(here.amount, amount), failing: addQuantities(here.failing, failing) }
+    return state?.isInProgress ? state.borrowing('claim').unsaved(this.reachable, nowMs) : NOTHING_UNSAVED
   }
 
   /** A save has freed rights, which changes no cell. The work is deferred to `run`. */
