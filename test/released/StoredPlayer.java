@@ -70,7 +70,7 @@ final class StoredPlayer implements StoredInventory, SaveStore {
         gold = state == null || state.length == 0 ? 64 : Long.parseLong(new String(state, StandardCharsets.UTF_8));
     }
 
-    @Override
+    // The client of 0.4.0 has no such method to override.
     public Map<Item, Long> itemCounts() {
         return Map.of(GOLD, gold);
     }
