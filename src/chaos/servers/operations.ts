@@ -20,7 +20,7 @@ const RIGHTS_TIMEOUT_MS = 500
 const MAJORITY_TIMEOUT_MS = 2_000
 const HOLD_MS = 10
 /** How often, and how many times, a cashier looks whether the mesh has checked the id of its deposit. */
-const CHECK_POLLS = { everyMs: 20, most: 1_000 } as const
+const CHECK_POLLS = { everyMs: 20, most: 3_000 } as const
 
 /** What has become known of an operation. */
 type Known = Readonly<Record<string, unknown>>
