@@ -355,7 +355,13 @@ t.test('the library imports no package that only the command line needs', async 
   const byPath = new Map(SOURCES.map((source) => [source.path, source]))
   const closure = new Set(['index.ts'])
   // These have native addons, and are loaded on use.
-  const packages = new Set(['@hyperswarm/secret-stream', 'hyperdht', 'hyperswarm', 'sodium-native'])
+  const packages = new Set([
+    '@hyperswarm/secret-stream',
+    'hyperdht',
+    'hyperswarm',
+    'sodium-native',
+    'udx-native',
+  ])
   for (const path of closure) {
     const source = byPath.get(path)
     if (!source) continue
