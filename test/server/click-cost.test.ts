@@ -53,12 +53,17 @@ async function callbacksOf(
 }
 
 t.test('ten times the chests need ten times the reads, and no further look-up or copy', async (t) => {
-  t.same(await callbacksOf(t, { chests: 30, clicks: 1 }), { lookups: 2, reads: 60, copies: 5 })
-  t.same(await callbacksOf(t, { chests: 300, clicks: 1 }), { lookups: 2, reads: 600, copies: 5 })
+  t.same(await callbacksOf(t, { chests: 30, clicks: 1 }), { lookups: 4, reads: 120, copies: 4 })
+  t.same(await callbacksOf(t, { chests: 300, clicks: 1 }), { lookups: 4, reads: 1_200, copies: 4 })
 })
 
-t.test('a further click before the save only serialises the chunk, and does not count it', async (t) => {
-  t.same(await callbacksOf(t, { chests: 30, clicks: 20 }), { lookups: 2, reads: 60, copies: 5 + 2 * 19 })
+t.test('a further click before the save serialises the chunk once, and counts it twice', async (t) => {
+  const further = 19
+  t.same(await callbacksOf(t, { chests: 30, clicks: 1 + further }), {
+    lookups: 4 + 2 * further,
+    reads: 120 + 60 * further,
+    copies: 4 + further,
+  })
 })
 
 t.test('an open debt searches all chests with one look-up', async (t) => {

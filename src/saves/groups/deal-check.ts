@@ -9,10 +9,7 @@ import { describeOverdraft, newOverdraft, type Tallies } from '../inventory/over
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 
-type DealingSession = Pick<SessionDriver, 'inventory' | 'key' | 'scope' | 'snapshots'>
-
-const NEGATIVE_NUMBER = /-\d/
-const NO_OVERDRAFTS: Tallies = new Map()
+type DealingSession = Pick<SessionDriver, 'inventory' | 'key' | 'snapshots'>
 
 /** The states of a deal's sessions before its callback. */
 export class DealCheck {
@@ -27,7 +24,7 @@ export class DealCheck {
   ) {
     this.at = log.nextNumber
     this.states = sessions.map(stateOf)
-    this.tallies = sessions.map((session, index) => talliesOf(session, () => this.states[index]))
+    this.tallies = sessions.map(talliesOf)
   }
 
   /** Whether the callback has moved items through a storage, or changed any part of a state. One that cannot be read counts as changed. */
@@ -45,7 +42,7 @@ export class DealCheck {
   requireNoOverdraft(): void {
     for (const [index, session] of this.sessions.entries()) {
       const before = this.tallies[index]
-      const after = before && talliesOf(session, () => stateOf(session))
+      const after = before && talliesOf(session)
       const overdraft = after && newOverdraft(before, after)
       if (overdraft)
         throw new InvalidArgumentError(
@@ -65,12 +62,8 @@ function stateOf({ snapshots }: DealingSession): string | undefined {
   }
 }
 
-/** Counting a chunk costs far more than serialising it, so one whose JSON has no negative number is not counted. */
-function talliesOf(
-  { inventory, scope }: DealingSession,
-  asJson: () => string | undefined,
-): Tallies | undefined {
-  if ('world' in scope && !NEGATIVE_NUMBER.test(asJson() ?? '')) return NO_OVERDRAFTS
+/** The JSON cannot stand in for this count, because a `toJSON` may leave out a slot that is overdrawn. */
+function talliesOf({ inventory }: DealingSession): Tallies | undefined {
   try {
     return inventory.count()
   } catch {
