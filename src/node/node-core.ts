@@ -420,6 +420,13 @@ export class NodeCore implements StorageHost {
       throw new NotLoadedError(worldOfPartition(partition.name))
   }
 
+  /** For a read across storages, which must not take a world that is not loaded for an empty one. */
+  requireWorldsLoaded(only?: string): void {
+    this.requireLoaded()
+    for (const partition of this.worldLoads.lacking())
+      if (only === undefined || only === worldOfPartition(partition.name)) this.requireLoaded(partition)
+  }
+
   groupOf(partition: Partition): WriteGroup {
     return this.durableState.groupOf(partition)
   }

@@ -227,3 +227,26 @@ t.test('one storage goes back after showing the difference and asking, also acro
   t.match(await a.run([...emptying, '--yes']), { exitCode: 0 })
   t.equal(stash.quantity('emerald'), 0n)
 })
+
+t.test(
+  'a world that is not loaded blocks the listing of storages, but not the restore of another one',
+  async (t) => {
+    const { a, mesh } = await servedThree(t)
+    const hosting = { worlds: ['nether'], role: 'member' as const, peers: [a.node.address] }
+    const host = await mesh.start('host', hosting)
+    await host.ready
+    await host.storage('shop', { world: 'nether' }).deposit('sword', 10).reached('LOCAL')
+    await host.flush('STRONG', PATIENT)
+    await host.stop()
+    const late = await serve(await mesh.start('late', hosting))
+    await late.node.ready
+    t.match(await late.run(['storage', 'list']), { stderr: /never loaded the world nether/ })
+    const vault = late.node.storage('vault')
+    vault.deposit('diamond', 10)
+    const backup = join(await temporaryDirectory(t), 'backup')
+    t.match(await late.run(['backup', 'create', backup]), { exitCode: 0 })
+    vault.deposit('diamond', 5)
+    t.match(await late.run(['backup', 'restore-storage', backup, 'vault', '--yes']), { exitCode: 0 })
+    t.equal(vault.quantity('diamond'), 10n)
+  },
+)

@@ -20,6 +20,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
     storage_lookup: async ({ storage: typed, world }) => {
       adminAccess(node).requireLoaded()
       const wanted = openStorage(node, typed, world)
+      if (wanted.world !== undefined) adminAccess(node).requireWorldsLoaded(wanted.world)
       const similar: Place[] = []
       let known = false
       await inSlices(environment, listStorages(storages), ({ name, world }) => {

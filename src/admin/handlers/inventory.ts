@@ -34,6 +34,7 @@ export function inventoryHandlers(node: MeshNode): Handlers<typeof inventoryRout
       access.requireLoaded()
       const onlyStorage = only.storage && checkStorageId(only.storage)
       const onlyWorld = only.world && openStorage(node, 'any', checkWorldId(only.world)).world
+      access.requireWorldsLoaded(onlyWorld || undefined)
       const hosted = new Set<string | undefined>([undefined, ...node.worlds.list()])
       const isAsked = (storage: string, world: string | undefined) =>
         hosted.has(world) && (!onlyStorage || storage === onlyStorage) && (!onlyWorld || world === onlyWorld)

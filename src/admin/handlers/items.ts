@@ -24,7 +24,7 @@ const ITEMS_A_TURN = 500
 export function itemHandlers(node: MeshNode, scheduler: Scheduler): Handlers<ItemRoutes> {
   return {
     storages: async (_, send, signal) => {
-      adminAccess(node).requireLoaded()
+      adminAccess(node).requireWorldsLoaded()
       for await (const { name, totalItems, totalKinds, world = null } of inTurns(
         listStorages(adminAccess(node).storages),
         scheduler,

@@ -20,7 +20,7 @@ export async function reportSupply(served: ServedNode, query: HandlerInput<typeo
   const { environment, itemScales, monitor } = served
   const { clock } = environment
   const { config, itemNames } = served.access
-  served.access.requireLoaded()
+  served.access.requireWorldsLoaded()
   const watch = monitor.supply
   const asked =
     item === undefined ? undefined : itemNames.current(canonicalItemId(item, config.itemNamespace))

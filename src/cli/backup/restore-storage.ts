@@ -7,6 +7,8 @@ import { NotFoundError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
 import { findDataDir } from '../../data-directory/data-directory.js'
 import { RESTORE_BY } from '../../durable/ledger/entry.js'
+import { adminAccess } from '../../node/access/admin.js'
+import { listStorages } from '../../node/status/storage-scan.js'
 import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
@@ -119,9 +121,11 @@ function readBackup(
     )
   return withBackupNode(environment, backup, manifest, async (node) => {
     const storage = node.storage(place.storage, place.world === undefined ? {} : { world: place.world })
-    if (!node.storageIds().some(({ id, world }) => id === storage.id && world === storage.world))
-      return undefined
-    return [...storage.items()].map(({ item, quantity }) => ({
+    // Only the storage's own world has to be loaded, and reading the items checks that.
+    const items = [...storage.items()]
+    const stored = [...listStorages(adminAccess(node).storages)]
+    if (!stored.some(({ name, world }) => name === storage.id && world === storage.world)) return undefined
+    return items.map(({ item, quantity }) => ({
       key: item,
       text: node.item(item).text,
       quantity,

@@ -22,6 +22,8 @@ export interface AdminAccess
   isWritable(): boolean
   /** @throws NotLoadedError */
   requireLoaded(): void
+  /** @throws NotLoadedError also for a hosted world that is not loaded, or just for the given one */
+  requireWorldsLoaded(only?: string): void
   /** The rest of a stop that a hung disk has cut short. */
   delayedStop(): Promise<unknown> | undefined
   /** The former replicas whose rights are locked because this server's first load was interrupted. */
@@ -68,6 +70,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     ledger: core.durableState.ledger,
     isWritable: () => core.isWritable,
     requireLoaded: () => core.requireLoaded(),
+    requireWorldsLoaded: (only) => core.requireWorldsLoaded(only),
     delayedStop: () => core.delayedStop,
     strandedReplicas: () =>
       core.view.formerWrites.refreshStranded()

@@ -126,7 +126,7 @@ export class Renames {
    * @throws NotLoadedError
    */
   async isStored(id: string): Promise<boolean> {
-    this.#core.requireLoaded()
+    this.#core.requireWorldsLoaded()
     const wanted = this.#core.registry.renames.idOf(id)
     return (await this.#storageWith((each) => each === wanted)) !== undefined
   }

@@ -91,7 +91,7 @@ export async function rankHolders(
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= MAX_HOLDERS))
     throw new InvalidArgumentError(`holders: a limit of 1 to ${MAX_HOLDERS} expected`)
   checkLentSaves('holders', saves)
-  core.requireLoaded()
+  core.requireWorldsLoaded()
   const search = new ItemSearch(pattern, core.vocabulary)
   const ranking = new Ranking(limit)
   const requireWanted = whileWanted(core, signal)
