@@ -14,10 +14,12 @@ type Durables = Pick<DurableState, 'append' | 'committer' | 'incarnation' | 'par
  * hosted.
  */
 export function hostConfigured(durableState: Durables, worlds: readonly string[]): void {
+  const { dropped, resumed, visited } = durableState.partitions
   void durableState.partitions.shared
   for (const name of worlds.map(partitionOfWorld)) {
+    if (dropped.has(name) || visited.has(name)) resumed.add(name)
     durableState.partitions.host(name)
-    if (durableState.partitions.visited.has(name)) hostPartition(durableState, name)
+    if (visited.has(name)) hostPartition(durableState, name)
   }
 }
 

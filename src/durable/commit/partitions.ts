@@ -35,6 +35,8 @@ export class Partitions {
    * Other servers do not count it as a host. Each is removed when the visit ends, or the application hosts the world.
    */
   readonly visited = new Set<string>()
+  /** The configured worlds that had been dropped when this run began, so that it hosts them without their data. */
+  readonly resumed = new Set<string>()
   readonly definitions = new Definitions()
   readonly gone = new GoneServers()
   /** Whether storages may fall asleep. It must be set before the first partition is hosted. */

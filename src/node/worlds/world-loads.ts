@@ -1,5 +1,5 @@
-import type { ReplicaId } from '../../base/model/identity.js'
-import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { DigestMessage } from '../../mesh/gossip/core/messages.js'
 import { rowsIn } from '../../mesh/membership/core/retiring.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -38,7 +38,9 @@ export class WorldLoads {
     const before = start.hasNeverLoaded ? [] : (directory.get(config.serverId)?.worlds ?? [])
     for (const world of durableState.partitions.worlds()) {
       const partition = core.partition(partitionOfWorld(world))!
-      if (!before.includes(world) || this.isMarked(config.serverId, world))
+      // After a crash, the cell may still list a world whose drop is on disk.
+      const wasDropped = durableState.partitions.resumed.has(partition.name)
+      if (wasDropped || !before.includes(world) || this.isMarked(config.serverId, world))
         this.awaited.set(partition, new Map())
     }
   }
@@ -69,11 +71,12 @@ export class WorldLoads {
 
   heardFrom(server: string, digest: DigestMessage): void {
     if (this.awaited.size === 0) return
+    const knowsSender = this.hasCurrentCell(server, digest)
     for (const { partition: name, rows } of digest.partitions) {
       const partition = this.core.partition(name)
       const reports = partition && this.awaited.get(partition)
       if (!reports) continue
-      const isEarly = this.isLoadingAt(server, partition)
+      const isEarly = !knowsSender || this.isLoadingAt(server, partition)
       const numbers = new Map(rows.map(({ replica, sequence }) => [replica, sequence]))
       const before = reports.get(server)
       // Later reports do not move the goal, or the load of a busy world would chase them for ever.
@@ -135,6 +138,23 @@ export class WorldLoads {
   private runningSources(partition: Partition): string[] {
     return this.otherHosts(partition).filter(
       (host) => this.core.view.isHeard(host) && !this.isLoadingAt(host, partition),
+    )
+  }
+
+  /** Whether the member cell and the marks here describe the process that sent the digest, and not an earlier one of its name. */
+  private hasCurrentCell(server: string, digest: DigestMessage): boolean {
+    const { directory, gossip } = this.core
+    const cell = directory.get(server)
+    if (!cell || cell.replica !== gossip.membership.replicaOf(server)) return false
+    // A new replica writes its cell only during its load, and heartbeats may not have told of it yet.
+    if (cell.memoryOnly && (digest.stage ?? 'loaded') !== 'loaded') return false
+    const rows = digest.partitions.flatMap(({ partition, rows }) =>
+      partition === SHARED_PARTITION ? rows : [],
+    )
+    const own = rows.filter(({ replica }) => serverOfReplica(replica) === server)
+    return holdsAll(
+      directory.shared,
+      own.map(({ replica, sequence }) => ({ replica, number: sequence })),
     )
   }
 

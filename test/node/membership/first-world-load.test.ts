@@ -32,6 +32,8 @@ t.test('new hosts refuse reads while the only loaded one is stopped, also after 
   for (const { node } of [first, second]) {
     t.throws(() => swordsOn(node), NOT_LOADED)
     t.throws(() => node.storageIds(), NOT_LOADED)
+    await t.rejects(mesh.passUntil(node.holders('sword')), NOT_LOADED)
+    await t.rejects(mesh.passUntil(node.renames.isStored('sword')), NOT_LOADED)
     t.equal(node.storage('shop').quantity('sword'), 0n, 'the shared storages can be read')
   }
   await t.rejects(mesh.passUntil(first.node.worlds.add('nether', { timeoutMs: 5_000 })), NOT_LOADED)
@@ -75,4 +77,39 @@ t.test('hosts that begin a world together load it from each other', async (t) =>
   for (const id of ['lobby', 'mine', 'arena']) nodes.push((await mesh.startServer(id, GAME)).node)
   await mesh.passUntil(Promise.all(nodes.map((node) => node.worlds.add('nether'))))
   t.same(nodes.map(swordsOn), [0n, 0n, 0n])
+})
+
+t.test('a restarted host without a disk does not vouch for the world that it has lost', async (t) => {
+  await using mesh = new TestMesh({ seed: 1 })
+  const inMemory = { worlds: ['nether'], dataDir: undefined as never, ephemeral: true }
+  await mesh.startServer('arena', GAME)
+  await withHost(mesh)
+  for (const id of ['first', 'second']) await mesh.start(id, inMemory)
+  await mesh.pass(8_000)
+  for (const id of ['host', 'first', 'second']) mesh.crash(id)
+  await mesh.pass(20_000)
+  const nodes: MeshNode[] = []
+  for (const id of ['second', 'first']) {
+    nodes.push(await mesh.start(id, inMemory))
+    await mesh.pass(15_000)
+  }
+  for (const node of nodes) t.throws(() => swordsOn(node), NOT_LOADED)
+  await mesh.startServer('host', HOST)
+  await mesh.pass(15_000)
+  t.same(nodes.map(swordsOn), [10n, 10n])
+})
+
+t.test('a configured world that was dropped just before a crash has to be loaded again', async (t) => {
+  await using mesh = new TestMesh()
+  const host = await withHost(mesh)
+  const before = await mesh.startServer('second', HOST)
+  await mesh.pass(10_000)
+  await mesh.passUntil(before.node.worlds.drop('nether'))
+  mesh.crash('second')
+  await mesh.passUntil(host.stop())
+  const { node } = await mesh.startServer('second', HOST)
+  t.throws(() => swordsOn(node), NOT_LOADED)
+  await mesh.startServer('host', HOST)
+  await mesh.pass(10_000)
+  t.equal(swordsOn(node), 10n)
 })
