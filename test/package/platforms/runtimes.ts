@@ -77,6 +77,8 @@ const yarn: Runtime = {
     const tool = await installTool(project, '@yarnpkg/cli-dist', this.version)
     const command = [process.execPath, join(tool, 'bin/yarn.js')]
     project.write('yarn.lock', '')
+    // Yarn resolves each range by itself, so the pins of silo-mesh do not reach the other users of these addons.
+    await project.run('npm', 'pkg', 'set', 'resolutions.sodium-native=5.2.0', 'resolutions.udx-native=1.22.0')
     await project.run(...command, 'add', `silo-mesh@file:${archive}`)
     t.ok(existsSync(join(project.path, '.pnp.cjs')), "the project uses Plug'n'Play")
     return { node: [...command, 'node'], siloMesh: [...command, 'silo-mesh'] }
