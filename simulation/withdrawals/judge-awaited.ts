@@ -1,4 +1,5 @@
 import { SiloMeshError } from '../../src/base/model/errors.js'
+import type { Timer } from '../../src/base/ports/environment.js'
 import type { Withdrawal } from '../../src/items/withdrawals/withdrawal.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
@@ -7,6 +8,7 @@ import type { Run } from '../run/run.js'
 
 /** What a call may need beyond its timeout: the least time for the disk, and one round trip for rights. */
 const GRACE_MS = 1_100
+const HOLD_POLL_MS = 50
 
 interface AwaitedCall {
   readonly name: string
@@ -27,11 +29,21 @@ export async function judgeAwaited(
   asked: Promise<Withdrawal>,
 ): Promise<Withdrawal> {
   const fail = (detail: string) => run.fail('W28', `${name} ${detail}`, server.number)
-  const { scheduler } = coreOf(node).environment
+  const { environment, moveGate } = coreOf(node)
+  const { scheduler } = environment
   // A paused process fires its timers late, so the last one begins only after those of the call have had their turn.
-  let watch = scheduler.after(timeoutMs + GRACE_MS, () => {
-    watch = scheduler.after(GRACE_MS, () => fail(`outlasts its timeout of ${timeoutMs} ms`))
-  })
+  const startWatch = () =>
+    scheduler.after(timeoutMs + GRACE_MS, () => {
+      watch = scheduler.after(GRACE_MS, () => fail(`outlasts its timeout of ${timeoutMs} ms`))
+    })
+  // A call's timeout begins when a backup's hold lets it in, and U12 bounds that hold.
+  const awaitHold = (): Timer =>
+    moveGate.isClosing
+      ? scheduler.after(HOLD_POLL_MS, () => {
+          watch = awaitHold()
+        })
+      : startWatch()
+  let watch = awaitHold()
   try {
     const withdrawal = await asked
     run.checked('W28')

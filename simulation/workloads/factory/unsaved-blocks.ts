@@ -1,3 +1,4 @@
+import { SiloMeshError } from '../../../src/base/model/errors.js'
 import type { AttachedContainer } from '../../../src/items/containers/attached-container.js'
 import type { Container } from '../../../src/items/containers/container.js'
 import type { Storage } from '../../../src/items/storage/storage.js'
@@ -122,6 +123,11 @@ export class UnsavedBlocks {
         timeoutMs: TAKE_TIMEOUT_MS,
       })
       this.used(machine, Number(taken.amount))
+    } catch (error) {
+      // A take whose disk is late keeps its items, and says so in its error (W28).
+      if (error instanceof SiloMeshError && error.withdrawal)
+        this.used(machine, Number(error.withdrawal.amount))
+      throw error
     } finally {
       books.cancel(unanswered)
       this.waiting.delete(machine)
