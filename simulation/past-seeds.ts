@@ -198,4 +198,11 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [23597114687488, 'claimed-saves+sick', 'a session moves items on a server that is still aside'],
   [139120159555584, 'deals+sick', 'a session follows a finalised mark behind which a deposit was not undone'],
   [43912755806208, 'reporter-hunt', 'the writer returns as a new server while its retirement is fenced'],
+  [
+    134447508783104,
+    'repeated-ids',
+    'a login waits for a withdrawal that only a superseded insertion can back',
+  ],
+  [7832455970816, 'ageing+beats', 'a backup holds a withdrawal for longer than its timeout'],
+  [79378238898176, 'factory+rounds', "a machine's take is late for its disk"],
 ]

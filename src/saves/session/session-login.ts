@@ -3,6 +3,7 @@ import {
   InvalidArgumentError,
   NotFoundError,
   SaveInUseError,
+  SaveOwnerUnavailableError,
   SaveTooNewError,
 } from '../../base/model/errors.js'
 import { eitherSignal } from '../../base/util/abort.js'
@@ -125,7 +126,10 @@ export class SessionLogin {
     } catch (error) {
       this.session.requireNotEnded()
       const staysElsewhere = error instanceof SaveInUseError || error instanceof SaveTooNewError
-      if (staysElsewhere && (options.isLent || parts.log.insertions?.has(key)))
+      const hasInsertions = parts.log.insertions?.has(key) === true
+      // The owner may be waiting for a provisional withdrawal that only the insertions here can back.
+      const mayWaitForThis = hasInsertions && error instanceof SaveOwnerUnavailableError
+      if (mayWaitForThis || (staysElsewhere && (options.isLent || hasInsertions)))
         await this.checkIfSuperseded(signal)
       throw error
     } finally {
