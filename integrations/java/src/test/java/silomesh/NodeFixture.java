@@ -79,7 +79,7 @@ abstract class NodeFixture {
         }
     }
 
-    /** Only a provisional withdrawal gets an unsaved insertion. */
+    /** A provisional withdrawal can count on an unsaved insertion, which does not confirm it and can still be undone. */
     static CompletableFuture<?> withdrawProvisionally(SiloMeshClient client, String storage, Item item, long amount) {
         return client.call("withdraw", Map.of("storage", storage, "item", item, "amount", amount, "mode", "optimistic"));
     }

@@ -40,17 +40,17 @@ final class RecoveryTest extends NodeFixture {
     };
 
     @Test
-    void unsavedMovesAreUndoneOrBecomeDebts() throws Exception {
+    void unsavedMovesAreUndoneDespiteAProvisionalWithdrawal() throws Exception {
         crashAfterInserting(10);
         await(withdrawProvisionally(mesh, id, GEM, 3));
         assertTrue(ticking("reconcile").contains("lendStore"));
         mesh.lendStore(lent);
         untilReconciled();
-        assertEquals(List.of(64L, Map.of(GEM, -3L), 0L), List.of(rows.gems(), rows.row.debts(), banked()));
+        assertEquals(List.of(64L, Map.of(), 0L), List.of(rows.gems(), rows.row.debts(), banked()));
         assertTrue(rows.row.isSettled());
         Purse next = new Purse();
         await(logIn(mesh, rows, next).ready());
-        assertEquals(61, next.gems);
+        assertEquals(64, next.gems);
     }
 
     @Test

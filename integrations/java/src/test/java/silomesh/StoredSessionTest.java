@@ -112,9 +112,9 @@ final class StoredSessionTest extends NodeFixture {
         assertEquals(60, purse.gems);
         command("start " + directory);
         assertEquals(
-                new Reconciliation("b", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 15L), Map.of(GEM, -5L)),
+                new Reconciliation("b", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 20L), Map.of()),
                 await(report));
-        assertEquals(55, link.read(scope).orElseThrow().state()[0]);
+        assertEquals(60, link.read(scope).orElseThrow().state()[0]);
         command("stop");
     }
 
