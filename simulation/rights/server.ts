@@ -228,6 +228,7 @@ export class Server {
       hasDisk: true,
       others,
       expected: () => [...this.links.keys(), ...this.view.otherServers()],
+      hasUnmetPeer: () => false,
       hasNeverLoaded,
       isStranded,
       mayBeReady: () => !this.mayStand,

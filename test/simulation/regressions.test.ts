@@ -202,6 +202,7 @@ t.test(
         others: () => others,
         onVerified: () => done.push('verified'),
         expected: () => others,
+        hasUnmetPeer: () => false,
         hasNeverLoaded: false,
         onStage: (stage) => stage === 'loaded' && done.push('ready'),
       })

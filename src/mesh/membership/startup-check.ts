@@ -9,9 +9,6 @@ import type { FormerWritesBarrier } from './former-writes-barrier.js'
 /** How long a new replica with a disk waits for its first peer before it numbers its writes anyway. */
 const ALONE_MS = 60_000
 
-/** How long a new non-voter that has met only loading peers waits for one that it cannot reach. */
-const NON_VOTER_PATIENCE_MS = 60_000
-
 export interface StartupCheckOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   readonly scheduler: Scheduler
@@ -28,11 +25,11 @@ export interface StartupCheckOptions {
   readonly others: () => readonly string[]
   /** See `LoadWatchPorts`. */
   readonly expected: () => readonly string[]
+  readonly hasUnmetPeer: () => boolean
   /** Whether this server has never finished a load, in this run or an earlier one. */
   readonly hasNeverLoaded: boolean
   /** See `StartKind.isStranded`. */
   readonly isStranded?: boolean
-  readonly isNonVoter?: boolean
   /** Whether the mesh refuses this server's name, so that the peers which accept it are not the mesh. */
   readonly isRefused?: () => boolean
   /** False while the peers that this server has met may not be its mesh. */
@@ -60,7 +57,6 @@ export interface StartupCheckOptions {
 export class StartupCheck {
   private verified = false
   private isGraceOver = false
-  private isPatient: boolean
   awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   private readonly load: LoadWatch
@@ -71,16 +67,12 @@ export class StartupCheck {
   constructor(private readonly options: StartupCheckOptions) {
     this.timers = new TimerScope(options.scheduler)
     options.formerWrites.isStranded = options.isStranded === true
-    this.isPatient = options.hasNeverLoaded && options.isNonVoter === true
     this.load = new LoadWatch({
       partitions: options.partitions,
       nowMs: options.nowMs,
       isNew: options.hasNeverLoaded,
       expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
-      // A non-voter is never the origin of a mesh, so a server that it cannot reach is far more likely to have the data.
-      mayGuess: () =>
-        !this.isPatient ||
-        (this.isGraceOver && options.expected().every((server) => this.load.hasHeard(server))),
+      hasUnmetPeer: options.hasUnmetPeer,
     })
   }
 
@@ -147,11 +139,6 @@ export class StartupCheck {
     this.options.probe?.startupGraceOver?.({ graceMs: this.options.graceMs })
     this.options.formerWrites.graceIsOver()
     this.isGraceOver = true
-    if (this.isPatient && this.stage !== 'loaded')
-      this.timers.after(NON_VOTER_PATIENCE_MS, () => {
-        this.isPatient = false
-        this.progressed()
-      })
     this.verify()
     this.progressed()
   }

@@ -146,7 +146,8 @@ function incarnationChanged(core: NodeCore, { replica, starts }: Incarnation, be
 
 export function buildStartupCheck(core: NodeCore): StartupCheck {
   const { config, durableState, environment } = core
-  const others = () => core.view.others([...firstPeers(config), ...core.swarm.firstPeers()])
+  const configured = () => [...firstPeers(config), ...core.swarm.firstPeers()]
+  const others = () => core.view.others(configured())
   const isHeldByOlder = guardStart(core)
   return new StartupCheck({
     partitions: durableState.partitions.byName,
@@ -163,9 +164,9 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
       const linked = [...core.links.links.keys()].filter((server) => !core.view.isObserver(server))
       return [...linked, ...core.links.unlinked(others())]
     },
+    hasUnmetPeer: () => core.links.unlinked(core.view.strangers(configured())).length > 0,
     hasNeverLoaded: core.start.hasNeverLoaded,
     isStranded: core.start.isStranded && config.recoverRaft === undefined,
-    isNonVoter: config.role === 'member',
     isRefused: () => core.readiness.standing === 'refused',
     mayBeReady: () =>
       core.readiness.crowdedOut === undefined && !core.standingReport.mayStand && !isHeldByOlder(),

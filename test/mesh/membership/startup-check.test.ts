@@ -27,6 +27,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
     others: () => ['peer'],
     onVerified: () => undefined,
     expected: () => ['peer'],
+    hasUnmetPeer: () => false,
     hasNeverLoaded: false,
     onStage: (stage) => {
       isReady = stage === 'loaded'

@@ -17,8 +17,8 @@ export interface LoadWatchPorts {
    * lead to neither. There are none once the grace period is over.
    */
   expected(): readonly string[]
-  /** Whether this server may take peers that are not loaded for the whole mesh. */
-  mayGuess(): boolean
+  /** Whether one of the configured addresses leads to no server that this one is linked with or knows of. */
+  hasUnmetPeer(): boolean
 }
 
 interface Source {
@@ -35,7 +35,8 @@ interface Source {
  * repeats that until a round is short. If the rounds stop shrinking, it cannot catch up, and does not wait for that.
  *
  * When all servers start together, none is loaded. Each then looks for one during the grace period. Once neither it nor a
- * peer has any prospect of one, it guesses that there is none, and is loaded when it holds what all its peers hold.
+ * peer has any prospect of one, it guesses that there is none, and is loaded when it holds what all its peers hold. A new
+ * server does not guess while a configured peer is out of reach, because that one may have all the data.
  */
 export class LoadWatch {
   /** The peers and backends in the order in which they were heard. Each is removed with its link, or when the load ends. */
@@ -55,12 +56,9 @@ export class LoadWatch {
     if (this.isLoaded) return 'loaded'
     if (this.first('loaded')) return 'fed'
     if (this.lost && this.ports.isNew) return 'stranded'
-    const isAwaited = (server: string) => !this.hasHeard(server)
-    return this.first('fed') || this.ports.expected().some(isAwaited) ? 'searching' : 'unaided'
-  }
-
-  hasHeard(server: string): boolean {
-    return this.sources.has(server)
+    const isAwaited = (server: string) => !this.sources.has(server)
+    if (this.first('fed') || this.ports.expected().some(isAwaited)) return 'searching'
+    return this.ports.isNew && this.ports.hasUnmetPeer() ? 'stranded' : 'unaided'
   }
 
   heard(server: string, digest: DigestMessage): void {
@@ -102,7 +100,7 @@ export class LoadWatch {
     const loaded = this.first('loaded')
     if (loaded) return isHere(loaded) && this.hasCaughtUp()
     if (this.lost && isHere(this.lost)) return true
-    if (this.sources.size === 0 || this.stage !== 'unaided' || !this.ports.mayGuess()) return false
+    if (this.sources.size === 0 || this.stage !== 'unaided') return false
     // A server with the data of an earlier run is better off than a stranded peer, and becomes that peer's source.
     const hasNoProspect = ({ stage }: Source) =>
       stage === 'unaided' || (stage === 'stranded' && !this.ports.isNew)

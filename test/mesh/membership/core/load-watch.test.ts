@@ -3,7 +3,7 @@ import type { LoadStage } from '../../../../src/mesh/gossip/core/messages.js'
 import { LoadWatch } from '../../../../src/mesh/membership/core/load-watch.js'
 import { Partition } from '../../../../src/state/partition/partition.js'
 
-function starting(isNew: boolean, expected: string[] = []) {
+function starting(isNew: boolean, expected: string[] = [], unmet: string[] = []) {
   const partition = new Partition('')
   partition.writeAs('self@01')
   const clock = { nowMs: 0 }
@@ -12,7 +12,7 @@ function starting(isNew: boolean, expected: string[] = []) {
     partitions: new Map([['', partition]]),
     isNew,
     expected: () => expected,
-    mayGuess: () => true,
+    hasUnmetPeer: () => unmet.length > 0,
   })
   return {
     clock,
@@ -68,6 +68,18 @@ t.test('a server does not guess while a peer that it expects may be loaded', asy
   t.strictSame(server.state(), ['searching', false])
   server.expected.length = 0
   t.strictSame(server.state(), ['unaided', true])
+})
+
+t.test('only a server with a copy goes on without a configured peer', async (t) => {
+  for (const isNew of [true, false]) {
+    const unmet = ['ws://lobby:7000']
+    const server = starting(isNew, [], unmet)
+    server.hear('peer', 'unaided')
+    server.merge('peer')
+    t.strictSame(server.state(), isNew ? ['stranded', false] : ['unaided', true])
+    unmet.length = 0
+    t.strictSame(server.state(), ['unaided', true])
+  }
 })
 
 t.test('a new server that loses its source halfway waits for another, or for the same writes', async (t) => {
