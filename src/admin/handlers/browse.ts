@@ -16,7 +16,10 @@ const SUGGESTIONS = 3
 export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
   const { environment, storages } = adminAccess(node)
   return {
-    storages_page: async (query) => toWire(await pageOfStorages(storages, query)),
+    storages_page: async (query) => {
+      adminAccess(node).requireWorldsLoaded()
+      return toWire(await pageOfStorages(storages, query))
+    },
     storage_lookup: async ({ storage: typed, world }) => {
       adminAccess(node).requireLoaded()
       const wanted = openStorage(node, typed, world)

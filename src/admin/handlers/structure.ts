@@ -62,7 +62,7 @@ export function structureHandlers(
     },
     rename_create: async ({ from, to, merge, timeout_ms: timeoutMs }) => {
       // The answer reads the storages, and must not fail after the rename has been made.
-      adminAccess(node).requireLoaded()
+      adminAccess(node).requireWorldsLoaded()
       const done = await renames.create(from, to, { merge, timeoutMs })
       const found = (await renames.isStored(done.to)) || (await renames.isStored(done.from))
       return { ...toWire(done), found }

@@ -31,7 +31,7 @@ export class Renames {
    * item, and quantities and rights under them add up. Each server moves what it holds to the new id, in the background.
    * The same call again changes nothing.
    * @throws ConflictError without `merge`, when this server sees items with the new id, or an earlier rename concerns one
-   * of the ids; InvalidArgumentError
+   * of the ids; InvalidArgumentError; NotLoadedError without `merge`
    */
   async create(from: string, to: string, options: RenameOptions = {}): Promise<ItemRename> {
     requireKnownOptions('renames.create', options, { ...OPTIONS, merge: true })
@@ -59,7 +59,7 @@ export class Renames {
    * Ends a rename, which makes the former id a separate item again. Anything that a server outside the mesh still
    * holds under that id will reappear under it. Transfers whose filters rely on the former id get the new one first.
    * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable;
-   * NotFoundError
+   * NotFoundError, NotLoadedError
    */
   async delete(from: string, options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('renames.delete', options, OPTIONS)
@@ -126,16 +126,16 @@ export class Renames {
    * @throws NotLoadedError
    */
   async isStored(id: string): Promise<boolean> {
-    this.#core.requireWorldsLoaded()
     const wanted = this.#core.registry.renames.idOf(id)
     return (await this.#storageWith((each) => each === wanted)) !== undefined
   }
 
-  /** Returns the id of a storage that holds a matching item id, with any data, or undefined if there is none. */
+  /** Returns the id of a storage that holds a matching item id, with any data, or undefined if there is none. @throws NotLoadedError */
   async #storageWith(
     matches: (id: string) => boolean,
     counts = (total: Quantity) => total > 0,
   ): Promise<string | undefined> {
+    this.#core.requireWorldsLoaded()
     let looked = 0
     for (const [{ table }, entry] of counterEntries(this.#core.partitions())) {
       if (counts(table.total(entry)) && matches(idOfKey(table.keyOf(entry))))

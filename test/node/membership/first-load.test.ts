@@ -1,4 +1,5 @@
 import t from 'tap'
+import { browseHandlers } from '../../../src/admin/handlers/browse.js'
 import {
   createSyncProvider,
   MemoryBackend,
@@ -73,6 +74,9 @@ t.test('a server that has never loaded refuses every read, also after a restart'
     'anchors.at': () => node.anchors.at(new WorldPosition(PLACE.world, PLACE.position)),
     'containerTransfers.at': () => node.containerTransfers.at(PLACE),
     'storages.get': () => node.storages.get('shop'),
+    'renames.create': () => node.renames.create('blade', 'sword'),
+    storages_page: () => browseHandlers(node).storages_page({ limit: 10 } as never),
+    storage_lookup: () => browseHandlers(node).storage_lookup({ storage: 'shop' }),
     'renames.list': () => node.renames.list(),
     'renames.isStored': () => node.renames.isStored('sword'),
     'renames.mergesUpperCase': () => node.renames.mergesUpperCase,
@@ -86,6 +90,23 @@ t.test('a server that has never loaded refuses every read, also after a restart'
   t.match(await mesh.passUntil(firstPage), { value: { entries: [{ quantity: 11n }] } }, 'a window waits')
   t.equal(shop.quantity('sword'), 11n)
 })
+
+for (const role of ['voter', 'member'] as const)
+  t.test(`new ${role}s that reach only each other do not take themselves for the mesh`, async (t) => {
+    await using mesh = new TestMesh()
+    const lobby = await withShop(mesh)
+    const peers = [lobby.address, 'ws://mine:7000', 'ws://arena:7000']
+    const nodes: MeshNode[] = []
+    mesh.crash('lobby')
+    for (const host of ['mine', 'arena'])
+      nodes.push(await mesh.start(host, { role, peers, listen: { host, port: 7000 } }))
+    await mesh.pass(180_000)
+    const swordsOn = (node: MeshNode) => node.storage('shop').quantity('sword')
+    for (const node of nodes) t.throws(() => swordsOn(node), NOT_LOADED)
+    await mesh.startServer('lobby', GAME)
+    await mesh.passUntil(Promise.all(nodes.map(({ ready }) => ready)))
+    t.same(nodes.map(swordsOn), [10n, 10n])
+  })
 
 t.test('a server with its own copy starts and plays in a split', async (t) => {
   await using mesh = new TestMesh()

@@ -34,6 +34,7 @@ t.test('new hosts refuse reads while the only loaded one is stopped, also after 
     t.throws(() => node.storageIds(), NOT_LOADED)
     await t.rejects(mesh.passUntil(node.holders('sword')), NOT_LOADED)
     await t.rejects(mesh.passUntil(node.renames.isStored('sword')), NOT_LOADED)
+    await t.rejects(mesh.passUntil(node.renames.create('blade', 'sword')), NOT_LOADED)
     t.equal(node.storage('shop').quantity('sword'), 0n, 'the shared storages can be read')
   }
   await t.rejects(mesh.passUntil(first.node.worlds.add('nether', { timeoutMs: 5_000 })), NOT_LOADED)
