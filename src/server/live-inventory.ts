@@ -126,12 +126,13 @@ function liveContainer(
     }
   }
   return withDirectAccess<AnyContainer>(() => directAccessTo(present()), {
-    ...reader.receiver,
-    ...heldIn(() => holderOf(present())),
     contents: () => using('read', (container) => container.contents()),
     extract: (item, most) => using('change', (container) => container.extract(item, most)),
     insert: (item, most) => using('change', (container) => container.insert(item, most)),
     spaceFor: (item) => using('read', (container) => container.spaceFor?.(item)) ?? Number.POSITIVE_INFINITY,
+    // A literal that begins with a spread gets a hidden class of its own, which slows every pass over a chunk.
+    ...reader.receiver,
+    ...heldIn(() => holderOf(present())),
   })
 }
 

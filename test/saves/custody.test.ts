@@ -128,3 +128,24 @@ t.test('an inventory that toJSON leaves out fails the first save in which it has
   await t.rejects(until(ann.session.save()), { message: /lacks the items of the inventory "gear"/ })
   t.same([ann.state.bag, ann.state.gear], [{ [GEM]: 60 }, { [GEM]: 40 }])
 })
+
+t.test(
+  'an inventory that cannot be read fails its own saves, and is reported when it cannot be emptied',
+  async (t) => {
+    const { ann, bob, mesh, stored, until, warnings } = await world(t)
+    const { bag } = ann.state
+    Object.defineProperty(ann.state, 'gear', {
+      get() {
+        throw new Error('no gear')
+      },
+    })
+    bob.state.gear = bag
+    await t.rejects(until(bob.session.save()), SHARED, 'its last claim stands')
+    bob.state.gear = {}
+    await t.rejects(until(ann.session.save()), { message: /no gear/ })
+    await mesh.pass(15_000)
+    t.has(ann.session.signal.reason, { code: 'SAVE_STATE_REFUSED' })
+    t.match(warnings.join('\n'), /player:ann has ended, and its inventory cannot be emptied.*no gear/)
+    t.same(await stored('ann', 'bob'), [100, 100])
+  },
+)

@@ -11,6 +11,8 @@ export interface DirectAccess {
   extractEach(amounts: ReadonlyMap<string, number>): void
   /** Removes all stacks, including those that cannot be counted. */
   clear(): void
+  /** Whether some amount is below zero, or no number. It costs far less than a count. */
+  mayBeOverdrawn(): boolean
   /** Whether the item would not fit even if the container were empty. */
   refuses?(item: PreparedItem): boolean
 }

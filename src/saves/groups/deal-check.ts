@@ -9,6 +9,8 @@ import { describeOverdraft, newOverdraft, type Tallies } from '../inventory/over
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
 
+const STAMP = Symbol('the present time')
+
 type DealingSession = Pick<SessionDriver, 'inventory' | 'key' | 'snapshots'>
 
 /** The states of a deal's sessions before its callback. */
@@ -17,12 +19,14 @@ export class DealCheck {
   private readonly tallies: readonly (Tallies | undefined)[]
   /** The number of the next operation in the undo log. */
   private readonly at: number
+  private readonly beganMs: number
 
   constructor(
-    private readonly log: SaveParts['log'],
+    private readonly parts: Pick<SaveParts, 'host' | 'log'>,
     private readonly sessions: readonly DealingSession[],
   ) {
-    this.at = log.nextNumber
+    this.at = parts.log.nextNumber
+    this.beganMs = Math.floor(parts.host.environment.clock.wallMs())
     this.states = sessions.map(stateOf)
     this.tallies = sessions.map(talliesOf)
   }
@@ -30,11 +34,24 @@ export class DealCheck {
   /** Whether the callback has moved items through a storage, or changed any part of a state. One that cannot be read counts as changed. */
   hasChangedState(): boolean {
     return this.sessions.some((session, index) => {
-      if (this.log.since(session.key, { at: this.at }).length > 0) return true
+      if (this.parts.log.since(session.key, { at: this.at }).length > 0) return true
       const [before, after] = [this.states[index], stateOf(session)]
       if (before === undefined || after === undefined) return true
       // A game that has put everything back may have changed the order of its keys.
-      return before !== after && !isDeepStrictEqual(JSON.parse(before), JSON.parse(after))
+      return before !== after && !isDeepStrictEqual(this.withoutStamps(before), this.withoutStamps(after))
+    })
+  }
+
+  /**
+   * A `snapshot` or a `toJSON` that notes the time of the save gives another text at each call, although nothing has changed.
+   * Only the very milliseconds of this deal pass for such a stamp.
+   */
+  private withoutStamps(json: string): unknown {
+    const nowMs = this.parts.host.environment.clock.wallMs()
+    const isNow = (timeMs: number) => timeMs >= this.beganMs && timeMs <= nowMs
+    return JSON.parse(json, (_, value: unknown) => {
+      const isStamp = typeof value === 'number' ? isNow(value) : isIsoTime(value) && isNow(Date.parse(value))
+      return isStamp ? STAMP : value
     })
   }
 
@@ -52,6 +69,10 @@ export class DealCheck {
   }
 }
 
+function isIsoTime(value: unknown): value is string {
+  return typeof value === 'string' && /^\d{4}-\d\d-\d\dT/.test(value)
+}
+
 // If the game's code fails in these two, it fails again in the deal's save, which reports that.
 
 function stateOf({ snapshots }: DealingSession): string | undefined {
@@ -65,7 +86,7 @@ function stateOf({ snapshots }: DealingSession): string | undefined {
 /** The JSON cannot stand in for this count, because a `toJSON` may leave out a slot that is overdrawn. */
 function talliesOf({ inventory }: DealingSession): Tallies | undefined {
   try {
-    return inventory.count()
+    return inventory.countOverdrawn()
   } catch {
     return undefined
   }

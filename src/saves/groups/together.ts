@@ -36,7 +36,7 @@ export function together<Result>(
     )
   // A single save is always stored whole.
   if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
-  const check = new DealCheck(parts.log, sessions)
+  const check = new DealCheck(parts, sessions)
   const resumptions = sessions.map((session) => session.deferLogout())
   const counted = beginCounts(sessions)
   try {

@@ -116,6 +116,10 @@ export function plainInventory(
     clear() {
       for (const name of [...counts.keys()]) if (counts.get(name)! > 0) counts.set(name, 0)
     },
+    mayBeOverdrawn() {
+      for (const name of counts.keys()) if (!(listed(name) >= 0)) return true
+      return false
+    },
     extractEach(amounts) {
       const left = new Map(amounts)
       for (const name of [...counts.keys()]) {
@@ -130,8 +134,6 @@ export function plainInventory(
 
   return {
     inventory: withDirectAccess<Required<Container>>(() => access, {
-      ...receivingItemNames(useNames),
-      ...heldIn(() => items),
       contents() {
         const stacks: { item: string; amount: number }[] = []
         for (const item of counts.keys()) {
@@ -156,6 +158,8 @@ export function plainInventory(
         }
         return most - left
       },
+      ...receivingItemNames(useNames),
+      ...heldIn(() => items),
     }),
     snapshot: () => Object.fromEntries([...counts.keys()].map((item) => [item, listed(item)])),
     apply(saved) {

@@ -4,6 +4,7 @@ import type { Timer } from '../../base/ports/environment.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { checkActor, MAX_ACTOR_LENGTH } from '../../durable/ledger/entry.js'
 import { type Container, checkContainer } from '../../items/containers/container.js'
+import { directAccessTo } from '../../items/containers/direct-access.js'
 import {
   type ContainerAudit,
   GuardedContainer,
@@ -184,6 +185,21 @@ export class SessionInventory {
     return withOneLookup(
       this.containers,
       () => new Map(this.names().map((by) => [by, this.require(by).count()])),
+    )
+  }
+
+  /** As `count`, without the containers that are known to have no count below zero. */
+  countOverdrawn(): Map<string | undefined, Tally> {
+    const isSuspect = (by: string | undefined) =>
+      directAccessTo(this.containerOf(by)!)?.mayBeOverdrawn() ?? true
+    return withOneLookup(
+      this.containers,
+      () =>
+        new Map(
+          this.names()
+            .filter(isSuspect)
+            .map((by) => [by, this.require(by).count()]),
+        ),
     )
   }
 

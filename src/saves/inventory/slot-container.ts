@@ -172,6 +172,7 @@ export function slotContainer<Slot>(
           : slots.map((slot, index) => (stackAt(index) ? emptyAt(index) : slot)),
       )
     },
+    mayBeOverdrawn: () => slots.some((_, index) => !((readSlot(index)?.amount ?? 0) >= 0)),
     refuses(item) {
       const rules = rulesFor(item)
       if (!rules || !mapping.accepts) return !rules
@@ -180,10 +181,6 @@ export function slotContainer<Slot>(
   })
 
   return withDirectAccess<Required<Container>>(access, {
-    ...heldIn(() => slots),
-    ...receivingItemNames((given) => {
-      names = given
-    }),
     contents() {
       const stacks: ContainerStack[] = []
       const overdrawn: ContainerStack[] = []
@@ -214,6 +211,10 @@ export function slotContainer<Slot>(
       const whole = stacksOf(item).map((stack) => ({ ...stack, delta: stack.held }))
       return apply(upTo(most, whole), -1)
     },
+    ...heldIn(() => slots),
+    ...receivingItemNames((given) => {
+      names = given
+    }),
   })
 }
 

@@ -1,7 +1,9 @@
+import assert from 'node:assert/strict'
 import t from 'tap'
+import { coreOf } from '../../../src/node/internals.js'
 import { slotContainer } from '../../../src/server.js'
 import { TestMesh } from '../../../src/testing.js'
-import { GEM, gems, world } from './world.js'
+import { GEM, gems, type State, world } from './world.js'
 
 const FAILED = { code: 'SAVE_GROUP_ENDED', reason: 'failed-deal' }
 
@@ -81,6 +83,50 @@ t.test('a callback that throws with every state as it was ends nobody', async (t
   t.throws(() => zone.together([ann.session, bob.session], change), /too poor/)
   await until(bob.session.save())
   t.same(await stored('ann', 'bob'), [90, 110])
+})
+
+t.test('the present time in a snapshot is no change, but any other time is', async (t) => {
+  const { ann, bob, zone } = await world(t)
+  const { clock } = coreOf(zone.node).environment
+  let nowMs = Math.floor(clock.wallMs())
+  t.intercept(clock, 'wallMs', { value: () => nowMs })
+  const stamps = { toJSON: () => [nowMs, new Date(nowMs)] }
+  Object.assign(ann.state, { stamps, luck: nowMs - 1 })
+  const failAfter = (change: () => void) => () =>
+    zone.together([ann.session, bob.session], () => {
+      nowMs += 3
+      change()
+      throw new Error('too poor')
+    })
+  t.throws(
+    failAfter(() => undefined),
+    /too poor/,
+  )
+  t.notOk(ann.session.signal.aborted)
+  t.throws(
+    failAfter(() => Object.assign(ann.state, { luck: nowMs })),
+    /too poor/,
+  )
+  t.has(ann.session.signal.reason, FAILED)
+})
+
+t.test('the save of a deal reports a state that the deal has made unreadable', async (t) => {
+  const breakages = {
+    snapshot: (state: State) => Object.assign(state, { padding: { toJSON: () => assert.fail('no JSON') } }),
+    count: (state: State) => Object.assign(state.bag, { [GEM]: 'many' }),
+  }
+  for (const [part, breakState] of Object.entries(breakages)) {
+    const { ann, bob, mesh, stored, warnings, zone } = await world(t)
+    zone.together([ann.session, bob.session], () => {
+      bob.state.bag[GEM] = 105
+      breakState(ann.state)
+    })
+    await mesh.pass(15_000)
+    t.match(String(ann.failures[0]?.error), /no JSON|make it a number/, part)
+    t.match(warnings.join('\n'), /end without their last deals/)
+    t.has(bob.session.signal.reason, { code: 'SAVE_GROUP_ENDED', reason: 'unsaveable' })
+    t.same(await stored('ann', 'bob'), [100, 100])
+  }
 })
 
 t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
