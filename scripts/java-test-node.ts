@@ -5,7 +5,8 @@
  * of a backup and is answered once it is complete, and `release` is answered with its gaps. `reconcile` makes the pass that
  * precedes a backup, and is answered with the saves that still need the node. `forget` restarts the game API, and `leave` makes the
  * second server depart. `machines` is answered with the operations that have named a machine. `version <number>` sets the
- * version that clients are told, and `version` alone brings the real one back.
+ * version that clients are told, and `version` alone brings the real one back. After `unguard <player>`, no server withholds that
+ * player's insertions, as with a client of 0.10.0, so that a crash can leave a debt.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
@@ -17,6 +18,18 @@ const { changeToken, greetAs, node, operations, pretend, stop, tokenFile, url } 
   process.argv[2]!,
 )
 console.log(url)
+const unguarded = new Set<string>()
+
+function heedUnguarded({ saves: { remote } }: MeshNode): void {
+  const open = remote.open.bind(remote)
+  remote.open = (scope, save, options) =>
+    open(scope, save, {
+      ...options,
+      ...('player' in scope && unguarded.has(scope.player) && { withholdUnsaved: false }),
+    })
+}
+
+heedUnguarded(node)
 let second: MeshNode | undefined
 let holdId = ''
 const { meshHold } = adminAccess(node)
@@ -54,6 +67,11 @@ for await (const line of createInterface(process.stdin)) {
     console.log('set')
     continue
   }
+  if (line.startsWith('unguard ')) {
+    unguarded.add(line.slice('unguard '.length))
+    console.log('unguarded')
+    continue
+  }
   if (line === 'forget') {
     await changeToken()
     console.log('forgotten')
@@ -70,6 +88,7 @@ for await (const line of createInterface(process.stdin)) {
   second = dataDir
     ? await MeshNode.start({ ...TEST_MESH, serverId: 'b', role: 'member', dataDir, peers: [node.address] })
     : undefined
+  if (second) heedUnguarded(second)
   console.log(second ? (await serveGameApi(second, { port: 0, tokenFile })).url : 'stopped')
 }
 await second?.stop()

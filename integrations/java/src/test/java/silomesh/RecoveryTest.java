@@ -54,6 +54,19 @@ final class RecoveryTest extends NodeFixture {
     }
 
     @Test
+    void anInsertionThatWasNotWithheldBecomesADebt() throws Exception {
+        command("unguard " + scope.id());
+        crashAfterInserting(10);
+        await(mesh.storage(id).take(GEM, 3));
+        mesh.lendStore(lent);
+        untilReconciled();
+        assertEquals(List.of(64L, Map.of(GEM, -3L), 0L), List.of(rows.gems(), rows.row.debts(), banked()));
+        Purse next = new Purse();
+        await(logIn(mesh, rows, next).ready());
+        assertEquals(61, next.gems);
+    }
+
+    @Test
     void aLogoutWithAMoveInFlightIsReconciledToo() throws Exception {
         mesh.lendStore(lent);
         InventorySession session = logIn(mesh, rows, new Purse());

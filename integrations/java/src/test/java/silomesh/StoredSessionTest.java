@@ -87,13 +87,14 @@ final class StoredSessionTest extends NodeFixture {
 
     @Test
     void aPlayerPlaysOnWhileTheLastServerIsAway(@TempDir Path directory) throws Exception {
+        command("unguard " + scope.id());
         try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
             await(other.connect());
             InventorySession first = impatient(other).load(link, purse);
             await(first.ready());
             link.isDown = true;
             await(first.storage(id).insert(GEM, 20));
-            await(withdrawProvisionally(other, id, GEM, 5));
+            await(other.storage(id).take(GEM, 5));
             command("stop");
             assertEquals("SAVE_OVERDUE", codeOf(first.storage(id).insert(GEM, 1)));
 
@@ -112,9 +113,9 @@ final class StoredSessionTest extends NodeFixture {
         assertEquals(60, purse.gems);
         command("start " + directory);
         assertEquals(
-                new Reconciliation("b", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 20L), Map.of()),
+                new Reconciliation("b", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 15L), Map.of(GEM, -5L)),
                 await(report));
-        assertEquals(60, link.read(scope).orElseThrow().state()[0]);
+        assertEquals(55, link.read(scope).orElseThrow().state()[0]);
         command("stop");
     }
 
