@@ -130,7 +130,30 @@ export type {
 // Item keys and amounts
 
 export { formatDecimal, parseDecimal } from './base/model/decimal.js'
+export { gameText } from './base/model/items/game-text.js'
+export {
+  type ItemTypes,
+  type ItemTypesByName,
+  itemFromJson,
+  itemFromPaper,
+} from './base/model/items/item-from-json.js'
+export { itemFromNbt, type NbtTag } from './base/model/items/item-from-nbt.js'
+export { canonicalItemKey, type ItemKey, PreparedItem, parseItemKey } from './base/model/items/item-key.js'
+export { itemToJson, type JsonStack } from './base/model/items/item-to-json.js'
+export { itemToNbt, type NbtStack } from './base/model/items/item-to-nbt.js'
+export {
+  type ItemCompound,
+  ItemNumber,
+  type ItemNumberType,
+  type ItemValue,
+} from './base/model/items/item-value.js'
+export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
+export type { ItemNotation, StackOptions } from './base/model/items/saved-stack.js'
+export type { ItemRename, RenameOptions } from './consensus/registry/renames.js'
+export type { Renames } from './node/api/renames.js'
+
 // Errors
+
 export type { TakenItems } from './base/model/errors.js'
 export {
   AbortedError,
@@ -218,29 +241,8 @@ export {
   UnknownBackendError,
   WorldNotHostedError,
 } from './base/model/errors.js'
-export { gameText } from './base/model/items/game-text.js'
-export {
-  type ItemTypes,
-  type ItemTypesByName,
-  itemFromJson,
-  itemFromPaper,
-} from './base/model/items/item-from-json.js'
-export { itemFromNbt, type NbtTag } from './base/model/items/item-from-nbt.js'
-export { canonicalItemKey, type ItemKey, PreparedItem, parseItemKey } from './base/model/items/item-key.js'
-export { itemToJson, type JsonStack } from './base/model/items/item-to-json.js'
-export { itemToNbt, type NbtStack } from './base/model/items/item-to-nbt.js'
-export {
-  type ItemCompound,
-  ItemNumber,
-  type ItemNumberType,
-  type ItemValue,
-} from './base/model/items/item-value.js'
-export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
-export type { ItemNotation, StackOptions } from './base/model/items/saved-stack.js'
 export type { ItemHolder, LockedItems, Shortfall } from './base/model/shortfall.js'
 export type { ServerStanding } from './base/model/standing.js'
-export type { ItemRename, RenameOptions } from './consensus/registry/renames.js'
-export type { Renames } from './node/api/renames.js'
 
 // Events and shared values
 

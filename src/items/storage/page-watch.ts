@@ -18,8 +18,8 @@ interface PageWatchParts {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly intervalMs: number | undefined
   readonly signal: AbortSignal | undefined
-  /** Is called once the options have been accepted. */
   readonly hasLoaded: () => boolean
+  /** Is called once the options have been accepted. */
   readonly listing: () => SharedListing
 }
 

@@ -1,4 +1,5 @@
 import { contentHash } from '../../base/util/content-hash.js'
+import type { Spelling } from './spellings.js'
 
 /** What a store says of itself when a login reads it. */
 export interface StoreLabel {
@@ -7,8 +8,6 @@ export interface StoreLabel {
   /** For people, such as `table player_saves of the database game`. */
   readonly place: string
 }
-
-import type { Spelling } from './spellings.js'
 
 /** Writes and finds *tokens*, the random values that distinguish a store from its copies. A *probe* is a temporary token. */
 export interface StoreTokens {

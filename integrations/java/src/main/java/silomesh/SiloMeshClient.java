@@ -85,7 +85,6 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** Claims are made one at a time, so that two calls of connect cannot fence each other. */
     private final Semaphore connecting = new Semaphore(1);
     private volatile Connection connection;
-    /** Null until the game lends it. */
     private final LentStores lentStores = new LentStores();
     private volatile ConsistencyLevel providerLevel = ConsistencyLevel.LOCAL;
     private volatile int maxBatchSize = SyncConfig.LARGEST_BATCH;
