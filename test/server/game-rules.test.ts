@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import * as errors from '../../src/base/model/errors.js'
 import * as root from '../../src/index.js'
+import { memorySaves, plainInventory } from '../../src/index.js'
 import { gameVersionOf, takeOverFactsOf, unwrapState } from '../../src/saves/core/save-envelope.js'
 import * as entry from '../../src/server.js'
 import {
@@ -342,4 +343,13 @@ t.test('silo-mesh/server has every error, since a server has a whole node', asyn
     Object.keys(errors).filter((name) => name in root && !(name in entry)),
     [],
   )
+})
+
+t.test('a store beside that of the mesh, opened before the first login, locks nobody out', async (t) => {
+  await using mesh = new TestMesh()
+  const server = await mesh.startServer('lobby', { player: { create: () => ({}), inventory: (bag) => bag } })
+  const apart = { ...memorySaves().of('old'), ...plainInventory({}), onlyMeshStore: false }
+  await mesh.passUntil((await mesh.passUntil(server.node.saves.open({ player: 'old' }, apart))).close())
+  await mesh.pass(5_000)
+  await t.resolves(mesh.passUntil(server.logIn('steve')))
 })

@@ -274,13 +274,9 @@ export class MeshView {
    * server has it.
    */
   others(configured: readonly string[]): string[] {
-    return [...this.otherServers(), ...this.strangers(configured)]
-  }
-
-  /** The configured addresses that no member has advertised. */
-  strangers(configured: readonly string[]): string[] {
     const advertised = new Set([...this.directory.all().values()].map(({ address }) => address))
-    return configured.filter((address) => !advertised.has(address))
+    const strangers = configured.filter((address) => !advertised.has(address))
+    return [...this.otherServers(), ...strangers]
   }
 
   liveServers(): string[] {

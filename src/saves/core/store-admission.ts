@@ -221,10 +221,10 @@ function whyNotChoose(
   }
   const isOwn = mesh === clusterId && isChosen(store.identity, { ...known, choice: known.otherChoice })
   if (mesh !== null && !isOwn) return `that store belongs to ${describeMesh(mesh, clusterId)}`
-  // Servers that were assembled by hand choose nothing, but the mesh knows their stores.
+  // Servers of 0.10.0 that were assembled by hand choose nothing, but the mesh knows their stores.
   const [first] = others
   if (!first || store.hasFormer || others.some(({ id }) => id === store.identity)) return undefined
-  return `${first.servers.join(', ')} keep them in ${first.place} (${first.id})`
+  return `${first.servers.join(', ')} ${first.servers.length > 1 ? 'keep' : 'keeps'} them in ${first.place} (${first.id})`
 }
 
 function describeMesh(mesh: string, clusterId: string): string {

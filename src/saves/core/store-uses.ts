@@ -50,6 +50,8 @@ export interface StoreUse extends StoreLabel {
   readonly replica: string
   /** The process that has used the store last. It is absent from the record that a restore leaves. */
   readonly process?: string
+  /** The session has said, with `onlyMeshStore: false`, that this need not be the store of its mesh. */
+  readonly isApart?: true
 }
 
 /** A store that the mesh remembers. */

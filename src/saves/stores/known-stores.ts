@@ -134,6 +134,11 @@ export class KnownStores {
     return storesOf(this.presentUses())
   }
 
+  /** As `list`, without the stores that a game keeps beside that of its mesh. */
+  listShared(): KnownStore[] {
+    return storesOf(this.presentUses().filter(({ isApart }) => !isApart))
+  }
+
   /** A new store in which this server keeps chunks, although no server has opened one that a restore has brought back. */
   get chunksBesideRestored(): StoreLabel | undefined {
     const { restored } = this
@@ -158,8 +163,8 @@ export class KnownStores {
   }
 
   /** Has the mesh remember the stores of a session. A store that gives no label is the game's own. */
-  record(holds: SaveKind, labels: readonly StoreLabel[]): void {
-    for (const label of labels.length > 0 ? labels : [GAMES_OWN_STORE]) this.remember(holds, label)
+  record(holds: SaveKind, labels: readonly StoreLabel[], isApart = false): void {
+    for (const label of labels.length > 0 ? labels : [GAMES_OWN_STORE]) this.remember(holds, label, isApart)
   }
 
   /**
@@ -288,7 +293,7 @@ export class KnownStores {
     return identity !== undefined && isReplaced(identity, this.restored)
   }
 
-  private remember(holds: SaveKind, label: StoreLabel): void {
+  private remember(holds: SaveKind, label: StoreLabel, isApart: boolean): void {
     const { instanceId, replica, serverId, store } = this.parts
     const useOf = ({ identity, place }: StoreLabel): StoreUse => ({
       identity,
@@ -297,6 +302,7 @@ export class KnownStores {
       serverId,
       replica: replica(),
       process: instanceId,
+      ...(isApart && { isApart }),
     })
     const own = store.list(`${USE_PREFIX}${serverId}/`).map(({ key }) => key)
     const keys = new Set([...own, ...this.unwritten.keys()])

@@ -150,7 +150,7 @@ export class StoreAdmission {
       claimed: this.claimed.get(load.holds),
       disagreement: this.comparison.disagreement,
       isAllowedFormer: (identity: string) => known.isAllowedFormer(identity),
-      present: () => known.list(),
+      present: () => known.listShared(),
     }
     return judgeLoad(load, facts, results)
   }
@@ -262,7 +262,7 @@ export class StoreAdmission {
       this.claimed.set(holds, { ...this.known.choiceOf(holds)!, identity: store!.identity! })
     if (load.onlyMeshStore || !this.refused.get(holds)?.load.onlyMeshStore) this.refused.delete(holds)
     this.admitted.add(holds)
-    this.known.record(holds, labels)
+    this.known.record(holds, labels, load.onlyMeshStore === false)
     const message = store && describeUnidentified(store)
     if (!message || this.warnedOfUnidentified.has(holds)) return
     this.warnedOfUnidentified.add(holds)
