@@ -55,12 +55,12 @@ export class DealCheck {
     })
   }
 
-  /** @throws InvalidArgumentError if the callback has taken a count below zero, or further below */
+  /** @throws InvalidArgumentError if the callback has taken a count below zero, or further below; what counting throws */
   requireNoOverdraft(): void {
     for (const [index, session] of this.sessions.entries()) {
       const before = this.tallies[index]
-      const after = before && talliesOf(session)
-      const overdraft = after && newOverdraft(before, after)
+      // A count that fails only now fails the deal, since a repair could otherwise let an overdraft be stored.
+      const overdraft = before && newOverdraft(before, session.inventory.countOverdrawn())
       if (overdraft)
         throw new InvalidArgumentError(
           `together: ${describeOverdraft(session.key, overdraft)} after a deal, which is therefore not stored. Check that the giver has the items before you move any`,

@@ -3,7 +3,7 @@ import t from 'tap'
 import { coreOf } from '../../../src/node/internals.js'
 import { slotContainer } from '../../../src/server.js'
 import { TestMesh } from '../../../src/testing.js'
-import { GEM, gems, type State, world } from './world.js'
+import { GEM, gems, world } from './world.js'
 
 const FAILED = { code: 'SAVE_GROUP_ENDED', reason: 'failed-deal' }
 
@@ -111,23 +111,32 @@ t.test('the present time in a snapshot is no change, but any other time is', asy
 })
 
 t.test('the save of a deal reports a state that the deal has made unreadable', async (t) => {
-  const breakages = {
-    snapshot: (state: State) => Object.assign(state, { padding: { toJSON: () => assert.fail('no JSON') } }),
-    count: (state: State) => Object.assign(state.bag, { [GEM]: 'many' }),
-  }
-  for (const [part, breakState] of Object.entries(breakages)) {
-    const { ann, bob, mesh, stored, warnings, zone } = await world(t)
-    zone.together([ann.session, bob.session], () => {
-      bob.state.bag[GEM] = 105
-      breakState(ann.state)
-    })
-    await mesh.pass(15_000)
-    t.match(String(ann.failures[0]?.error), /no JSON|make it a number/, part)
-    t.match(warnings.join('\n'), /end without their last deals/)
-    t.has(bob.session.signal.reason, { code: 'SAVE_GROUP_ENDED', reason: 'unsaveable' })
-    t.same(await stored('ann', 'bob'), [100, 100])
-  }
+  const { ann, bob, mesh, stored, warnings, zone } = await world(t)
+  zone.together([ann.session, bob.session], () => {
+    bob.state.bag[GEM] = 105
+    Object.assign(ann.state, { padding: { toJSON: () => assert.fail('no JSON') } })
+  })
+  await mesh.pass(15_000)
+  t.match(String(ann.failures[0]?.error), /no JSON/)
+  t.match(warnings.join('\n'), /end without their last deals/)
+  t.has(bob.session.signal.reason, { code: 'SAVE_GROUP_ENDED', reason: 'unsaveable' })
+  t.same(await stored('ann', 'bob'), [100, 100])
 })
+
+t.test(
+  'a deal after which a bag cannot be counted is not stored, since it may hide an overdraft',
+  async (t) => {
+    const { ann, bob, mesh, stored, zone } = await world(t)
+    const change = () => {
+      Object.assign(ann.state.bag, { ruby: '1', [GEM]: -1 })
+      bob.state.bag[GEM] = 201
+    }
+    t.throws(() => zone.together([ann.session, bob.session], change), /make it a number/)
+    t.has(bob.session.signal.reason, FAILED)
+    await mesh.pass(15_000)
+    t.same(await stored('ann', 'bob'), [100, 100])
+  },
+)
 
 t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
   const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
