@@ -202,7 +202,8 @@ t.test(
         others: () => others,
         onVerified: () => done.push('verified'),
         expected: () => others,
-        hasUnmetPeer: () => false,
+        possibleHolders: () => [],
+        hasFounded: () => false,
         hasNeverLoaded: false,
         onStage: (stage) => stage === 'loaded' && done.push('ready'),
       })

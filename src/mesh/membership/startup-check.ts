@@ -25,7 +25,10 @@ export interface StartupCheckOptions {
   readonly others: () => readonly string[]
   /** See `LoadWatchPorts`. */
   readonly expected: () => readonly string[]
-  readonly hasUnmetPeer: () => boolean
+  readonly possibleHolders: () => readonly string[]
+  readonly hasFounded: () => boolean
+  /** Called once if a new server still waits for these after the grace period. */
+  readonly onAwaiting?: (peers: readonly string[]) => void
   /** Whether this server has never finished a load, in this run or an earlier one. */
   readonly hasNeverLoaded: boolean
   /** See `StartKind.isStranded`. */
@@ -57,6 +60,7 @@ export interface StartupCheckOptions {
 export class StartupCheck {
   private verified = false
   private isGraceOver = false
+  private hasNamedAwaited = false
   awaitsFirstPeer = false
   private graceTimer: Timer | undefined
   private readonly load: LoadWatch
@@ -72,7 +76,8 @@ export class StartupCheck {
       nowMs: options.nowMs,
       isNew: options.hasNeverLoaded,
       expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
-      hasUnmetPeer: options.hasUnmetPeer,
+      possibleHolders: options.possibleHolders,
+      hasFounded: options.hasFounded,
     })
   }
 
@@ -123,6 +128,10 @@ export class StartupCheck {
     if (this.load.isComplete() && this.options.mayBeReady?.() !== false && !this.options.isRefused?.())
       this.load.end()
     this.updateStage()
+    const awaited = this.isGraceOver && !this.hasNamedAwaited ? this.load.awaited() : []
+    if (awaited.length === 0) return
+    this.hasNamedAwaited = true
+    this.options.onAwaiting?.(awaited)
   }
 
   private updateStage(): void {

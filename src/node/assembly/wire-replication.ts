@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../base/model/identity.js'
 import { lostWritesPatienceMs } from '../../base/model/timings.js'
+import { firstFew } from '../../base/util/first-few.js'
 import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
@@ -146,8 +147,7 @@ function incarnationChanged(core: NodeCore, { replica, starts }: Incarnation, be
 
 export function buildStartupCheck(core: NodeCore): StartupCheck {
   const { config, durableState, environment } = core
-  const configured = () => [...firstPeers(config), ...core.swarm.firstPeers()]
-  const others = () => core.view.others(configured())
+  const others = () => core.view.others([...firstPeers(config), ...core.swarm.firstPeers()])
   const isHeldByOlder = guardStart(core)
   return new StartupCheck({
     partitions: durableState.partitions.byName,
@@ -164,7 +164,13 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
       const linked = [...core.links.links.keys()].filter((server) => !core.view.isObserver(server))
       return [...linked, ...core.links.unlinked(others())]
     },
-    hasUnmetPeer: () => core.links.unlinked(core.view.strangers(configured())).length > 0,
+    possibleHolders: () => possibleHolders(core),
+    hasFounded: () => config.found === 'without-asking' || core.groups.hasFounded,
+    onAwaiting: (peers) =>
+      config.logger.warn(
+        { peers },
+        `this server is new, and refuses reads until it has heard from ${firstFew(peers)}, which may have the mesh's data. Start them, or remove them from the peers`,
+      ),
     hasNeverLoaded: core.start.hasNeverLoaded,
     isStranded: core.start.isStranded && config.recoverRaft === undefined,
     isRefused: () => core.readiness.standing === 'refused',
@@ -180,6 +186,12 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
       if (stage === 'loaded') core.joining.loaded()
     },
   })
+}
+
+function possibleHolders({ config, links, overlay, swarm, view }: NodeCore): string[] {
+  const configured = [...firstPeers({ ...config, peers: [...overlay.unheardPeers()] }), ...swarm.firstPeers()]
+  const loadedBefore = view.otherServers().filter((server) => view.admissionOf(server) !== 'loading')
+  return [...links.unlinked(configured), ...loadedBefore]
 }
 
 /** No standing report of this server is left. */

@@ -27,7 +27,8 @@ t.test('a server that joins looks at each replica of its peer about once', async
     others: () => ['peer'],
     onVerified: () => undefined,
     expected: () => ['peer'],
-    hasUnmetPeer: () => false,
+    possibleHolders: () => [],
+    hasFounded: () => false,
     hasNeverLoaded: false,
     onStage: (stage) => {
       isReady = stage === 'loaded'

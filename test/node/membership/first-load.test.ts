@@ -15,6 +15,7 @@ import { DEFAULT_DISK_PROFILE } from '../../../src/virtual/disk/store.js'
 import { Machine } from '../../../src/virtual/machine.js'
 import { DEFAULT_PROFILE, NetworkConditions } from '../../../src/virtual/network/conditions.js'
 import { VirtualNetwork } from '../../../src/virtual/network/network.js'
+import { warningsOf } from '../../saves/carrier.js'
 
 const GAME = {
   player: { create: () => ({ bag: {} }), inventory: (hero: { bag: Record<string, number> }) => hero.bag },
@@ -107,6 +108,35 @@ for (const role of ['voter', 'member'] as const)
     await mesh.passUntil(Promise.all(nodes.map(({ ready }) => ready)))
     t.same(nodes.map(swordsOn), [10n, 10n])
   })
+
+t.test('new servers do not begin a mesh when the only one that knows of its holder stops', async (t) => {
+  await using mesh = new TestMesh()
+  const lobby = await withShop(mesh)
+  mesh.crash('lobby')
+  const { logger, warnings } = warningsOf()
+  const gate = await mesh.start('gate', { peers: [lobby.address], logger })
+  const nodes = [await mesh.start('mine', { peers: [gate.address] }), await mesh.start('arena')]
+  await mesh.pass(60_000)
+  t.ok(warnings.some((line) => line.includes(`until it has heard from ${lobby.address}`)))
+  mesh.crash('gate')
+  await mesh.pass(120_000)
+  for (const node of nodes) t.throws(() => node.storageIds(), NOT_LOADED)
+})
+
+t.test('a stale address on one server does not keep a founder from beginning its mesh', async (t) => {
+  await using mesh = new TestMesh()
+  const at = (host: string, ...peers: string[]) => ({
+    listen: { host, port: 7000 },
+    peers: peers.map((peer) => `ws://${peer}:7000`),
+  })
+  const founder = await mesh.start('lobby', at('lobby', 'mine'))
+  const stale = await mesh.start('arena', at('arena', 'lobby', 'gone'))
+  await mesh.pass(60_000)
+  t.throws(() => founder.storageIds(), NOT_LOADED)
+  const last = await mesh.start('mine', at('mine', 'lobby'))
+  await mesh.passUntil(Promise.all([founder.ready, stale.ready, last.ready]), { timeoutMs: 60_000 })
+  t.same(stale.storageIds(), [])
+})
 
 t.test('a server with its own copy starts and plays in a split', async (t) => {
   await using mesh = new TestMesh()

@@ -82,7 +82,7 @@ export const CHECKSUM_ROW: RowFormat<ChecksumRow> = {
  *
  * - 'loaded': it has. Releases that name no stage are taken to be loaded.
  * - 'fed': it is loading from a peer that is loaded.
- * - 'stranded': it is new, and has lost that peer halfway, or cannot reach a configured one.
+ * - 'stranded': it is new, and has lost that peer halfway, or cannot reach a server that may have the data.
  * - 'searching': it has no such peer yet, but may get one.
  * - 'unaided': it has no prospect of one.
  */

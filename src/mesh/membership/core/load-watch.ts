@@ -17,8 +17,10 @@ export interface LoadWatchPorts {
    * lead to neither. There are none once the grace period is over.
    */
   expected(): readonly string[]
-  /** Whether one of the configured addresses leads to no server that this one is linked with or knows of. */
-  hasUnmetPeer(): boolean
+  /** The configured peers that are out of reach, and the members that have loaded before. Any of them may have the mesh's data. */
+  possibleHolders(): readonly string[]
+  /** Whether this server has founded the mesh, which is then as new as it is. */
+  hasFounded(): boolean
 }
 
 interface Source {
@@ -36,7 +38,7 @@ interface Source {
  *
  * When all servers start together, none is loaded. Each then looks for one during the grace period. Once neither it nor a
  * peer has any prospect of one, it guesses that there is none, and is loaded when it holds what all its peers hold. A new
- * server does not guess while a configured peer is out of reach, because that one may have all the data.
+ * server does not guess while it knows of one that may have all the data, unless it has founded the mesh.
  */
 export class LoadWatch {
   /** The peers and backends in the order in which they were heard. Each is removed with its link, or when the load ends. */
@@ -58,7 +60,19 @@ export class LoadWatch {
     if (this.lost && this.ports.isNew) return 'stranded'
     const isAwaited = (server: string) => !this.sources.has(server)
     if (this.first('fed') || this.ports.expected().some(isAwaited)) return 'searching'
-    return this.ports.isNew && this.ports.hasUnmetPeer() ? 'stranded' : 'unaided'
+    return this.needsHolder && this.ports.possibleHolders().length > 0 ? 'stranded' : 'unaided'
+  }
+
+  /** What keeps a new server from taking its peers for the whole mesh. */
+  awaited(): readonly string[] {
+    if (this.isLoaded || !this.needsHolder || this.first('loaded')) return []
+    const stranded = [...this.sources].flatMap(([server, { stage }]) => (stage === 'stranded' ? server : []))
+    const own = this.ports.possibleHolders()
+    return own.length > 0 ? own : stranded.map((server) => `the peers of ${server}`)
+  }
+
+  private get needsHolder(): boolean {
+    return this.ports.isNew && !this.ports.hasFounded()
   }
 
   heard(server: string, digest: DigestMessage): void {
@@ -103,7 +117,7 @@ export class LoadWatch {
     if (this.sources.size === 0 || this.stage !== 'unaided') return false
     // A server with the data of an earlier run is better off than a stranded peer, and becomes that peer's source.
     const hasNoProspect = ({ stage }: Source) =>
-      stage === 'unaided' || (stage === 'stranded' && !this.ports.isNew)
+      stage === 'unaided' || (stage === 'stranded' && !this.needsHolder)
     const sources = [...this.sources.values()]
     return sources.every(hasNoProspect) && sources.every(isHere)
   }

@@ -12,7 +12,8 @@ function starting(isNew: boolean, expected: string[] = [], unmet: string[] = [])
     partitions: new Map([['', partition]]),
     isNew,
     expected: () => expected,
-    hasUnmetPeer: () => unmet.length > 0,
+    possibleHolders: () => unmet,
+    hasFounded: () => false,
   })
   return {
     clock,
