@@ -64,7 +64,7 @@ const readsLagBehindWrites: Mutant = {
   withinSeeds: 5,
   apply(run) {
     const before = new WeakMap<Storage, Map<unknown, bigint>>()
-    run.override(Storage.prototype, 'quantity', (original) => {
+    run.override(Storage.prototype, 'visible', (original) => {
       return function (this: Storage, item) {
         const seen = before.get(this) ?? new Map<unknown, bigint>()
         before.set(this, seen)

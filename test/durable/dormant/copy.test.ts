@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import type { DormancyLimits } from '../../../src/base/model/tuning.js'
 import type { MeshNode } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { listStorages } from '../../../src/node/status/storage-scan.js'
 import type { TestMesh } from '../../../src/testing.js'
 import {
   awakeStorages,
@@ -148,7 +149,7 @@ for (const fault of ['a loss of power', 'a stop', 'a full disk', 'the loss of th
         if (fault === 'a stop') await mesh.passUntil(b.stop())
         else mesh.crash('b', { losePower: true })
         b = await mesh.start('b')
-        const hasImage = b.storageIds().length > 0
+        const hasImage = [...listStorages(coreOf(b))].length > 0
         outcomes.add(hasImage)
         t.same(contents(b), hasImage ? stocked(1) : stocked().map(() => [0n, 0n, 0n]))
         const back = await mesh.start('a')
@@ -265,7 +266,7 @@ t.test('a stop keeps the images that are durable but not merged yet', async (t) 
   goOn()
   await mesh.passUntil(stopped)
   b = await mesh.start('b', { worlds: ['w'] })
-  t.same([contents(b), b.storage('chest', { world: 'w' }).quantity(BOOK)], [stocked(1), 2n])
+  t.same([contents(b), b.storage('chest', { world: 'w' }).visible(BOOK)], [stocked(1), 2n])
 })
 
 t.test(

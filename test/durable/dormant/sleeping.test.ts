@@ -58,6 +58,7 @@ t.test(
     t.same(contents(restarted), stocked(30))
     t.same(contents(b), stocked(30))
     t.equal(restarted.item([...restarted.storage(vault(0)).items()][2]!.item).text, restarted.item(BOOK).text)
+    await mesh.passUntil(restarted.ready)
     t.match(await mesh.passUntil(b.storage(vault(5)).take(GOLD, FORTUNE)), { amount: FORTUNE })
     t.equal((await mesh.passUntil(restarted.audit.mesh())).outcome, 'balanced')
   },

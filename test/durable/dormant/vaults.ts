@@ -45,7 +45,7 @@ export function stocked(taken = 0): bigint[][] {
 
 export function contents(node: MeshNode): bigint[][] {
   return Array.from({ length: VAULTS }, (_, number) =>
-    [ORE, GOLD, BOOK].map((item) => node.storage(vault(number)).quantity(item)),
+    [ORE, GOLD, BOOK].map((item) => node.storage(vault(number)).visible(item)),
   )
 }
 

@@ -40,7 +40,7 @@ t.test('an audit shows where items went, and rights always sum up to the quantit
 
   cutLinks(a, ['b'])
   await until(() => a.status().links === 0 && b.status().links === 0)
-  const first = await a.storage('vault').withdraw(ITEM, 50)
+  const first = await a.storage('vault').withdraw(ITEM, 50, { mode: 'optimistic' })
   const provisional = await b.storage('vault').withdraw(ITEM, 50, { mode: 'optimistic' })
   t.equal(provisional.kind, 'provisional')
   t.match(await entryOf(b), {

@@ -43,9 +43,10 @@ t.test(
     const inventories = new Map<string, Record<string, number>>()
     const play = async (player: string, node: MeshNode, banks: number) => {
       const { items, session } = await mesh.passUntil(gameOn(node, store).logIn(player, { [DIRT]: KIT }))
-      inventories.set(player, items)
       session.storage('vault').insert(DIRT, banks)
       await mesh.passUntil(session.storage('vault').take(DIRT, 3))
+      // The end of a match empties the live inventory.
+      inventories.set(player, { ...items })
       return session
     }
     const backUp = async (day: string): Promise<Night> => {
