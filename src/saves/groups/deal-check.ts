@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { isoDateMs } from '../../base/util/time-text.js'
 import { describeOverdraft, newOverdraft, type Tallies } from '../inventory/overdrafts.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
@@ -48,10 +49,9 @@ export class DealCheck {
    */
   private withoutStamps(json: string): unknown {
     const nowMs = this.parts.host.environment.clock.wallMs()
-    const isNow = (timeMs: number) => timeMs >= this.beganMs && timeMs <= nowMs
     return JSON.parse(json, (_, value: unknown) => {
-      const isStamp = typeof value === 'number' ? isNow(value) : isIsoTime(value) && isNow(Date.parse(value))
-      return isStamp ? STAMP : value
+      const timeMs = typeof value === 'string' ? isoDateMs(value) : value
+      return typeof timeMs === 'number' && timeMs >= this.beganMs && timeMs <= nowMs ? STAMP : value
     })
   }
 
@@ -67,10 +67,6 @@ export class DealCheck {
         )
     }
   }
-}
-
-function isIsoTime(value: unknown): value is string {
-  return typeof value === 'string' && /^\d{4}-\d\d-\d\dT/.test(value)
 }
 
 // If the game's code fails in these two, it fails again in the deal's save, which reports that.
