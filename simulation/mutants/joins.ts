@@ -28,6 +28,8 @@ export const joinMutants: readonly Mutant[] = [
     invariant: 'N3',
     apply(run) {
       run.override(LoadWait.prototype, 'isLoading', () => () => false)
+      // A server that has never loaded has this second guard.
+      run.override(NodeCore.prototype, 'hasCopyOf', () => () => true)
     },
   },
   {

@@ -129,7 +129,7 @@ const rightsMutants: readonly Mutant[] = [
   }),
   mutant(
     'a-waiting-call-never-times-out',
-    'O1',
+    'W28',
     60,
     (run) => {
       run.override(Acquisitions.prototype, 'acquire', (original) => {
@@ -138,7 +138,7 @@ const rightsMutants: readonly Mutant[] = [
         }
       })
     },
-    ['N1'],
+    ['N1', 'O1'],
   ),
 ]
 

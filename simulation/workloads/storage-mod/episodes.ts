@@ -144,6 +144,7 @@ export const EPISODES: Readonly<Record<EpisodeName, Episode>> = {
 
 async function restart(mod: Mod, server: Host): Promise<void> {
   mod.feeds.stopping(server)
+  mod.sales.stopping(server)
   await mod.stage.stop(server)
   await returnLater(mod, server)
 }

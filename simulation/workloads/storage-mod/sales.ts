@@ -11,11 +11,14 @@ const FAILING_SHARE = 0.05
 
 /** What one server has heard of the sales, in whatever process. */
 interface Books {
-  readonly handled: Set<string>
   /** The sales that its named subscriber has yet to get, each with the time of its publication. */
   readonly due: Map<string, number>
   /** When it was last told of a gap. */
   warnedUs: number
+  /** By sale, the process that has last handled it. */
+  readonly handledIn: Map<string, number>
+  /** The last process that has stopped cleanly. */
+  stopped?: number
 }
 
 /** The listeners of one connection. */
@@ -34,7 +37,7 @@ export class Sales implements Feature {
 
   constructor(private readonly stage: Stage) {
     this.#books = new Map(
-      stage.servers.map((server) => [server, { handled: new Set(), due: new Map(), warnedUs: -1 }]),
+      stage.servers.map((server) => [server, { handledIn: new Map(), due: new Map(), warnedUs: -1 }]),
     )
   }
 
@@ -57,6 +60,11 @@ export class Sales implements Feature {
         node.ready.then(() => node.provider.subscribe(bookkeeper)),
       )
     follow(node.provider.events({ types: [SALE] }), ({ entityId }) => unseen.delete(entityId))
+  }
+
+  /** Called just before a stop that no fault disturbs. */
+  stopping(server: Host): void {
+    this.#books.get(server)!.stopped = server.generation
   }
 
   unsubscribe(server: Host, node: MeshNode): void {
@@ -89,9 +97,9 @@ export class Sales implements Feature {
 
   async settle(): Promise<void> {
     await this.stage.eventually('X8', 'every sale arrives, or its gap is reported', (server) => {
-      const { due, handled, warnedUs } = this.#books.get(server)!
+      const { due, handledIn, warnedUs } = this.#books.get(server)!
       for (const [sale, publishedUs] of due)
-        if (handled.has(sale) || warnedUs >= publishedUs) due.delete(sale)
+        if (handledIn.has(sale) || warnedUs >= publishedUs) due.delete(sale)
       if (due.size > 0) return `has a named subscriber that has missed ${[...due.keys()].join(', ')}`
       const [unseen] = this.#listeners.get(server)!.unseen
       return unseen && `has a loop over events() that has missed ${unseen}`
@@ -107,8 +115,14 @@ export class Sales implements Feature {
 
   #handle(server: Host, { entityId, type }: SyncEvent): void {
     const books = this.#books.get(server)!
-    if (type === 'STORAGE_SYNC_FULL') books.warnedUs = this.stage.run.nowUs
-    else books.handled.add(entityId)
+    if (type === 'STORAGE_SYNC_FULL') {
+      books.warnedUs = this.stage.run.nowUs
+      return
+    }
+    const before = server.generation - 1
+    const isRepeat = books.stopped === before && books.handledIn.get(entityId) === before
+    this.stage.require('X8', server, !isRepeat, `${entityId} comes again after a clean stop`)
+    books.handledIn.set(entityId, server.generation)
   }
 
   #hosts({ number }: Host, world: string | undefined): boolean {
