@@ -1,9 +1,10 @@
 /** What a description and a login can say about versions, second logins and the places of items. */
 
+import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import * as errors from '../../src/base/model/errors.js'
 import * as root from '../../src/index.js'
-import { memorySaves, plainInventory } from '../../src/index.js'
+import { folderSaves, plainInventory } from '../../src/index.js'
 import { gameVersionOf, takeOverFactsOf, unwrapState } from '../../src/saves/core/save-envelope.js'
 import * as entry from '../../src/server.js'
 import {
@@ -14,6 +15,7 @@ import {
   slotContainer,
 } from '../../src/server.js'
 import { TestMesh } from '../../src/testing.js'
+import { until } from '../until.js'
 
 function network(t: Test) {
   const mesh = new TestMesh()
@@ -346,10 +348,15 @@ t.test('silo-mesh/server has every error, since a server has a whole node', asyn
 })
 
 t.test('a store beside that of the mesh, opened before the first login, locks nobody out', async (t) => {
-  await using mesh = new TestMesh()
-  const server = await mesh.startServer('lobby', { player: { create: () => ({}), inventory: (bag) => bag } })
-  const apart = { ...memorySaves().of('old'), ...plainInventory({}), onlyMeshStore: false }
-  await mesh.passUntil((await mesh.passUntil(server.node.saves.open({ player: 'old' }, apart))).close())
-  await mesh.pass(5_000)
-  await t.resolves(mesh.passUntil(server.logIn('steve')))
+  await using mesh = new TestMesh({ time: 'real' })
+  const node = await mesh.start('lobby')
+  const folder = t.testdir()
+  const visit = async (player: string, store: string, options = {}) => {
+    const save = { ...folderSaves(join(folder, store)).of(player), ...plainInventory({}), ...options }
+    await (await node.saves.open({ player }, save)).close()
+  }
+  await until(() => node.raft.view()?.leader)
+  await visit('alex', 'moved', { onlyMeshStore: false })
+  await until(() => node.saves.stores.list().length > 0)
+  await t.resolves(visit('steve', 'players'))
 })

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { InvalidArgumentError } from '../../base/model/errors.js'
+import { InvalidArgumentError, TogetherRefusedError } from '../../base/model/errors.js'
 import { isoDateMs } from '../../base/util/time-text.js'
 import { describeOverdraft, newOverdraft, type Tallies } from '../inventory/overdrafts.js'
 import type { SaveParts } from '../save-parts.js'
@@ -17,11 +17,12 @@ type DealingSession = Pick<SessionDriver, 'inventory' | 'key' | 'snapshots'>
 /** The states of a deal's sessions before its callback. */
 export class DealCheck {
   private readonly states: readonly (string | undefined)[]
-  private readonly tallies: readonly (Tallies | undefined)[]
+  private readonly tallies: readonly Tallies[]
   /** The number of the next operation in the undo log. */
   private readonly at: number
   private readonly beganMs: number
 
+  /** @throws TogetherRefusedError if an inventory cannot be counted, since nothing could then show an overdraft */
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
     private readonly sessions: readonly DealingSession[],
@@ -29,7 +30,7 @@ export class DealCheck {
     this.at = parts.log.nextNumber
     this.beganMs = Math.floor(parts.host.environment.clock.wallMs())
     this.states = sessions.map(stateOf)
-    this.tallies = sessions.map(talliesOf)
+    this.tallies = sessions.map(countBeforeDeal)
   }
 
   /** Whether the callback has moved items through a storage, or changed any part of a state. One that cannot be read counts as changed. */
@@ -58,9 +59,8 @@ export class DealCheck {
   /** @throws InvalidArgumentError if the callback has taken a count below zero, or further below; what counting throws */
   requireNoOverdraft(): void {
     for (const [index, session] of this.sessions.entries()) {
-      const before = this.tallies[index]
       // A count that fails only now fails the deal, since a repair could otherwise let an overdraft be stored.
-      const overdraft = before && newOverdraft(before, session.inventory.countOverdrawn())
+      const overdraft = newOverdraft(this.tallies[index]!, countOf(session))
       if (overdraft)
         throw new InvalidArgumentError(
           `together: ${describeOverdraft(session.key, overdraft)} after a deal, which is therefore not stored. Check that the giver has the items before you move any`,
@@ -69,8 +69,7 @@ export class DealCheck {
   }
 }
 
-// If the game's code fails in these two, it fails again in the deal's save, which reports that.
-
+/** If the game's code fails here, it fails again in the deal's save, which reports that. */
 function stateOf({ snapshots }: DealingSession): string | undefined {
   try {
     return snapshots.stateAsJson()
@@ -80,10 +79,21 @@ function stateOf({ snapshots }: DealingSession): string | undefined {
 }
 
 /** The JSON cannot stand in for this count, because a `toJSON` may leave out a slot that is overdrawn. */
-function talliesOf({ inventory }: DealingSession): Tallies | undefined {
+function countOf({ inventory, key }: DealingSession): Tallies {
+  const tallies = inventory.countOverdrawn()
+  // Subtracting from an item that a record lacks gives NaN, which is an overdraft in all but name.
+  for (const { kinds } of tallies.values())
+    for (const { count, item } of kinds.values())
+      if (count === undefined)
+        throw new InvalidArgumentError(`together: the count of ${item.key} in ${key} is not a number`)
+  return tallies
+}
+
+function countBeforeDeal(session: DealingSession): Tallies {
   try {
-    return inventory.countOverdrawn()
-  } catch {
-    return undefined
+    return countOf(session)
+  } catch (cause) {
+    const detail = `the inventory of ${session.key} cannot be counted (${String(cause)})`
+    throw new TogetherRefusedError('unsaveable', detail, { cause })
   }
 }

@@ -35,8 +35,9 @@ export function together<Result>(
       'together() must not be called while a state is being saved, or from a method of an inventory',
     )
   // A single save is always stored whole.
-  if (sessions.length > 1) groups.tie(admit(parts, groups, sessions))
+  const members = sessions.length > 1 ? admit(parts, groups, sessions) : undefined
   const check = new DealCheck(parts, sessions)
+  if (members) groups.tie(members)
   const resumptions = sessions.map((session) => session.deferLogout())
   const counted = beginCounts(sessions)
   try {

@@ -138,6 +138,29 @@ t.test(
   },
 )
 
+t.test('a deal that subtracts from a count which the bag lacks is not stored', async (t) => {
+  const { ann, bob, mesh, zone } = await world(t)
+  const change = () => {
+    ann.state.bag.ruby! -= 5
+    bob.state.bag.ruby = 5
+  }
+  t.throws(() => zone.together([ann.session, bob.session], change), /ruby in player:ann is not a number/)
+  t.has(bob.session.signal.reason, FAILED)
+  await mesh.pass(15_000)
+  t.same((await mesh.passUntil(zone.logIn('bob'))).state.bag, { [GEM]: 100 })
+})
+
+t.test('a deal is refused if a bag has become uncountable since the last one', async (t) => {
+  const { ann, bob, zone } = await world(t)
+  zone.together([ann.session, bob.session], () => undefined)
+  Object.assign(ann.state.bag, { ruby: '1' })
+  t.throws(
+    () => zone.together([ann.session, bob.session], () => assert.fail('the callback has run')),
+    /ann cannot be counted/,
+  )
+  t.notOk(bob.session.signal.aborted)
+})
+
 t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
   const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
   t.throws(() => give(ann, bob, 101), /"bag" of player:ann has -1 of minecraft:gem/)
