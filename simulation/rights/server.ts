@@ -229,7 +229,7 @@ export class Server {
       others,
       expected: () => [...this.links.keys(), ...this.view.otherServers()],
       possibleHolders: () => [],
-      hasFounded: () => false,
+      isFirstOfMesh: false,
       hasNeverLoaded,
       isStranded,
       mayBeReady: () => !this.mayStand,

@@ -203,7 +203,7 @@ t.test(
         onVerified: () => done.push('verified'),
         expected: () => others,
         possibleHolders: () => [],
-        hasFounded: () => false,
+        isFirstOfMesh: false,
         hasNeverLoaded: false,
         onStage: (stage) => stage === 'loaded' && done.push('ready'),
       })

@@ -73,8 +73,6 @@ export class GroupGuard {
   private readonly advertisements = new Map<string, GroupAdvertisement>()
   private readonly retirements = new HeardRetirements()
   private founding: Founding | undefined
-  /** Whether this process has founded the group, after all its peers had said that there is none. */
-  hasFounded = false
   private askingSinceMs = 0
   private hasWarned = false
   private lastAdvertised = ''
@@ -386,7 +384,6 @@ export class GroupGuard {
     const wasReady = founding.isReady
     if (founding.isDue({ nowMs, advertisements: this.advertisements, unheard: this.unheard() })) {
       this.founding = undefined
-      this.hasFounded = true
       strong.start(strong.replica, 'found')
       advertisementChanged()
       return

@@ -14,7 +14,7 @@ import type { Presence } from './presence.js'
 export const ADMISSION_PATIENCE_MS = 5_000
 
 /** In a larger mesh a joiner counts from its first contact. */
-const MOST_SERVERS_FOR_ADMISSION = 32
+export const MOST_SERVERS_FOR_ADMISSION = 32
 
 /** Whether a peer's digest shows a mesh too large for admissions, each of which would ask half of its servers. */
 export function skipsAdmission({ partitions }: DigestMessage): boolean {

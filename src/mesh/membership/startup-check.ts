@@ -26,7 +26,7 @@ export interface StartupCheckOptions {
   /** See `LoadWatchPorts`. */
   readonly expected: () => readonly string[]
   readonly possibleHolders: () => readonly string[]
-  readonly hasFounded: () => boolean
+  readonly isFirstOfMesh: boolean
   /** Called once if a new server still waits for these after the grace period. */
   readonly onAwaiting?: (peers: readonly string[]) => void
   /** Whether this server has never finished a load, in this run or an earlier one. */
@@ -77,7 +77,7 @@ export class StartupCheck {
       isNew: options.hasNeverLoaded,
       expected: () => (this.isGraceOver && !options.isRefused?.() ? [] : options.expected()),
       possibleHolders: options.possibleHolders,
-      hasFounded: options.hasFounded,
+      isFirstOfMesh: options.isFirstOfMesh,
     })
   }
 

@@ -5,7 +5,7 @@ import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { numberIn } from '../../mesh/membership/core/retiring.js'
-import { skipsAdmission } from '../../mesh/membership/joining.js'
+import { MOST_SERVERS_FOR_ADMISSION, skipsAdmission } from '../../mesh/membership/joining.js'
 import { MeshView, releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../mesh/membership/startup-check.js'
 import { WriterIdentity } from '../../mesh/membership/writer-identity.js'
@@ -165,7 +165,7 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
       return [...linked, ...core.links.unlinked(others())]
     },
     possibleHolders: () => possibleHolders(core),
-    hasFounded: () => config.found === 'without-asking' || core.groups.hasFounded,
+    isFirstOfMesh: config.found === 'without-asking',
     onAwaiting: (peers) =>
       config.logger.warn(
         { peers },
@@ -190,7 +190,10 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
 
 function possibleHolders({ config, links, overlay, swarm, view }: NodeCore): string[] {
   const configured = [...firstPeers({ ...config, peers: [...overlay.unheardPeers()] }), ...swarm.firstPeers()]
-  const loadedBefore = view.otherServers().filter((server) => view.admissionOf(server) !== 'loading')
+  const members = view.otherServers()
+  // In a large mesh a server is admitted before it has loaded, so its admission proves nothing.
+  const admitted = members.length < MOST_SERVERS_FOR_ADMISSION ? members : []
+  const loadedBefore = admitted.filter((server) => view.admissionOf(server) !== 'loading')
   return [...links.unlinked(configured), ...loadedBefore]
 }
 

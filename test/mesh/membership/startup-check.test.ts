@@ -28,7 +28,7 @@ t.test('a server that joins looks at each replica of its peer about once', async
     onVerified: () => undefined,
     expected: () => ['peer'],
     possibleHolders: () => [],
-    hasFounded: () => false,
+    isFirstOfMesh: false,
     hasNeverLoaded: false,
     onStage: (stage) => {
       isReady = stage === 'loaded'

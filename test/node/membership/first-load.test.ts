@@ -123,19 +123,29 @@ t.test('new servers do not begin a mesh when the only one that knows of its hold
   for (const node of nodes) t.throws(() => node.storageIds(), NOT_LOADED)
 })
 
-t.test('a stale address on one server does not keep a founder from beginning its mesh', async (t) => {
+t.test(
+  'a founder does not begin a mesh while a new peer awaits a server that may have the data',
+  async (t) => {
+    await using mesh = new TestMesh()
+    const lobby = await withShop(mesh)
+    mesh.crash('lobby')
+    const gate = await mesh.start('gate', { peers: [lobby.address] })
+    const { logger, warnings } = warningsOf()
+    const founder = await mesh.start('mine', { peers: [gate.address], found: true, logger })
+    await mesh.pass(60_000)
+    for (const node of [gate, founder]) t.throws(() => node.storageIds(), NOT_LOADED)
+    t.ok(warnings.some((line) => line.includes('until it has heard from the peers of gate')))
+  },
+)
+
+t.test('a new mesh that is too large for admissions loads without a founder', async (t) => {
   await using mesh = new TestMesh()
-  const at = (host: string, ...peers: string[]) => ({
-    listen: { host, port: 7000 },
-    peers: peers.map((peer) => `ws://${peer}:7000`),
-  })
-  const founder = await mesh.start('lobby', at('lobby', 'mine'))
-  const stale = await mesh.start('arena', at('arena', 'lobby', 'gone'))
-  await mesh.pass(60_000)
-  t.throws(() => founder.storageIds(), NOT_LOADED)
-  const last = await mesh.start('mine', at('mine', 'lobby'))
-  await mesh.passUntil(Promise.all([founder.ready, stale.ready, last.ready]), { timeoutMs: 60_000 })
-  t.same(stale.storageIds(), [])
+  const peers = ['ws://first:7000', 'ws://last:7000']
+  const nodes = []
+  for (const host of ['first', ...Array.from({ length: 33 }, (_, number) => `zone-${number}`), 'last'])
+    nodes.push(await mesh.start(host, { listen: { host, port: 7000 }, peers, found: false }))
+  await mesh.passUntil(Promise.all(nodes.map(({ ready }) => ready)), { timeoutMs: 60_000 })
+  t.same(nodes[0]!.storageIds(), [])
 })
 
 t.test('a server with its own copy starts and plays in a split', async (t) => {

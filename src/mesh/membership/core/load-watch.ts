@@ -19,8 +19,8 @@ export interface LoadWatchPorts {
   expected(): readonly string[]
   /** The configured peers that are out of reach, and the members that have loaded before. Any of them may have the mesh's data. */
   possibleHolders(): readonly string[]
-  /** Whether this server has founded the mesh, which is then as new as it is. */
-  hasFounded(): boolean
+  /** Whether an operator has declared that the mesh is as new as this server. */
+  readonly isFirstOfMesh: boolean
 }
 
 interface Source {
@@ -38,7 +38,7 @@ interface Source {
  *
  * When all servers start together, none is loaded. Each then looks for one during the grace period. Once neither it nor a
  * peer has any prospect of one, it guesses that there is none, and is loaded when it holds what all its peers hold. A new
- * server does not guess while it knows of one that may have all the data, unless it has founded the mesh.
+ * server does not guess while it knows of one that may have all the data, unless it is declared to be the first.
  */
 export class LoadWatch {
   /** The peers and backends in the order in which they were heard. Each is removed with its link, or when the load ends. */
@@ -72,7 +72,7 @@ export class LoadWatch {
   }
 
   private get needsHolder(): boolean {
-    return this.ports.isNew && !this.ports.hasFounded()
+    return this.ports.isNew && !this.ports.isFirstOfMesh
   }
 
   heard(server: string, digest: DigestMessage): void {

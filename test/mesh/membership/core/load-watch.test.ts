@@ -13,7 +13,7 @@ function starting(isNew: boolean, expected: string[] = [], unmet: string[] = [])
     isNew,
     expected: () => expected,
     possibleHolders: () => unmet,
-    hasFounded: () => false,
+    isFirstOfMesh: false,
   })
   return {
     clock,
