@@ -60,7 +60,9 @@ export class DealCheck {
   requireNoOverdraft(): void {
     for (const [index, session] of this.sessions.entries()) {
       // A count that fails only now fails the deal, since a repair could otherwise let an overdraft be stored.
-      const overdraft = newOverdraft(this.tallies[index]!, countOf(session))
+      const [before, after] = [this.tallies[index]!, session.inventory.countOverdrawn()]
+      requireCountable(session.key, before, after)
+      const overdraft = newOverdraft(before, after)
       if (overdraft)
         throw new InvalidArgumentError(
           `together: ${describeOverdraft(session.key, overdraft)} after a deal, which is therefore not stored. Check that the giver has the items before you move any`,
@@ -78,20 +80,26 @@ function stateOf({ snapshots }: DealingSession): string | undefined {
   }
 }
 
-/** The JSON cannot stand in for this count, because a `toJSON` may leave out a slot that is overdrawn. */
-function countOf({ inventory, key }: DealingSession): Tallies {
-  const tallies = inventory.countOverdrawn()
-  // Subtracting from an item that a record lacks gives NaN, which is an overdraft in all but name.
-  for (const { kinds } of tallies.values())
-    for (const { count, item } of kinds.values())
-      if (count === undefined)
-        throw new InvalidArgumentError(`together: the count of ${item.key} in ${key} is not a number`)
-  return tallies
+/**
+ * Subtracting from an item that a record lacks gives NaN, which is an overdraft in all but name, and hides any further one.
+ * Another amount that is no number, such as an endless supply, may stay as it is.
+ */
+function requireCountable(scope: string, before: Tallies, after: Tallies): void {
+  for (const [by, { kinds }] of after)
+    for (const [key, { count, inexactAmounts = '' }] of kinds) {
+      if (count !== undefined) continue
+      const isUntouched = inexactAmounts === before.get(by)?.kinds.get(key)?.inexactAmounts
+      if (!isUntouched || inexactAmounts.includes('NaN'))
+        throw new InvalidArgumentError(`together: the count of ${key} in ${scope} is not a number`)
+    }
 }
 
+/** The JSON cannot stand in for this count, because a `toJSON` may leave out a slot that is overdrawn. */
 function countBeforeDeal(session: DealingSession): Tallies {
   try {
-    return countOf(session)
+    const tallies = session.inventory.countOverdrawn()
+    requireCountable(session.key, tallies, tallies)
+    return tallies
   } catch (cause) {
     const detail = `the inventory of ${session.key} cannot be counted (${String(cause)})`
     throw new TogetherRefusedError('unsaveable', detail, { cause })

@@ -161,6 +161,24 @@ t.test('a deal is refused if a bag has become uncountable since the last one', a
   t.notOk(bob.session.signal.aborted)
 })
 
+t.test('an endless supply in another container hinders no deal', async (t) => {
+  await using mesh = new TestMesh()
+  const endless = () => ({
+    contents: () => [{ item: 'stone', amount: Infinity }],
+    insert: () => 0,
+    extract: () => 0,
+  })
+  const zone = await mesh.startServer('zone', {
+    player: {
+      create: () => ({ bag: { [GEM]: 1 } }),
+      inventories: (hero) => ({ bag: hero.bag, creative: endless() }),
+    },
+  })
+  const [ann, bob] = await mesh.passUntil(Promise.all([zone.logIn('ann'), zone.logIn('bob')]))
+  const give = () => [--ann.state.bag[GEM], ++bob.state.bag[GEM]]
+  t.same(zone.together([ann.session, bob.session], give), [0, 2])
+})
+
 t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
   const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
   t.throws(() => give(ann, bob, 101), /"bag" of player:ann has -1 of minecraft:gem/)
