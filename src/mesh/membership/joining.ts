@@ -1,11 +1,9 @@
-import { serverOfReplica } from '../../base/model/identity.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import type { WritePosition } from '../../durable/commit/write-group.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { LevelRead } from '../gossip/core/level-reads.js'
-import type { DigestMessage } from '../gossip/core/messages.js'
 import type { GossipDriver } from '../gossip/gossip-driver.js'
 import type { MeshView } from './mesh-view.js'
 import type { Presence } from './presence.js'
@@ -13,14 +11,8 @@ import type { Presence } from './presence.js'
 /** After this time a joiner is ready without its admission, and asks again as often. */
 export const ADMISSION_PATIENCE_MS = 5_000
 
-/** In a larger mesh a joiner counts from its first contact. */
-export const MOST_SERVERS_FOR_ADMISSION = 32
-
-/** Whether a peer's digest shows a mesh too large for admissions, each of which would ask half of its servers. */
-export function skipsAdmission({ partitions }: DigestMessage): boolean {
-  const rows = partitions.find(({ partition }) => partition === SHARED_PARTITION)?.rows ?? []
-  return new Set(rows.map(({ replica }) => serverOfReplica(replica))).size > MOST_SERVERS_FOR_ADMISSION
-}
+/** In a larger mesh a joiner counts as soon as it has loaded, because an admission would ask half of the servers. */
+const MOST_SERVERS_FOR_ADMISSION = 32
 
 export interface JoiningOptions {
   readonly serverId: string
@@ -89,7 +81,6 @@ export class Joining {
     for (const server of gossip.membership.servers())
       if (gossip.membership.isHeard(server)) this.haveRun.add(server)
     if (!this.isUnderWay) return
-    // In a mass start the first digest shows a small mesh, whose size turns out only now.
     if (view.otherServers().length > MOST_SERVERS_FOR_ADMISSION) this.admit()
     // The member cell goes on saying 'loading', by which the next start knows that it is still stranded.
     else if (view.formerWrites.refreshStranded()) this.becomeReady()

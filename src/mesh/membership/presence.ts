@@ -146,16 +146,6 @@ export class Presence {
     return durableState.groupOf(durableState.partitions.shared).numbered
   }
 
-  /**
-   * Lets this server count from its first contact. It is for a mesh so large that one more server delays no majority, and
-   * in which two more writes of each joiner's cell would be dear.
-   */
-  skipAdmission(): void {
-    if (this.admission === 'admitted') return
-    if (this.isCellDue) this.admission = 'admitted'
-    else this.setAdmission('admitted')
-  }
-
   /** Tells the others whether this keeper refuses further rights. */
   setHandingOver(isHandingOver: boolean): void {
     this.keeperState = isHandingOver ? 'handing-over' : 'keeping'

@@ -5,7 +5,6 @@ import type { Incarnation } from '../../durable/commit/journal-records.js'
 import { Consistency } from '../../items/levels/consistency.js'
 import type { GossipDriver } from '../../mesh/gossip/gossip-driver.js'
 import { numberIn } from '../../mesh/membership/core/retiring.js'
-import { MOST_SERVERS_FOR_ADMISSION, skipsAdmission } from '../../mesh/membership/joining.js'
 import { MeshView, releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../mesh/membership/startup-check.js'
 import { WriterIdentity } from '../../mesh/membership/writer-identity.js'
@@ -28,7 +27,6 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
     isMember: (server) => core.directory.isMember(server),
     ownWritesLost: (replica, number, name) => core.writerIdentity.writesLost(replica, number, name),
     digestHeard: (server, digest, isReport) => {
-      if (core.presence.admission === 'loading' && skipsAdmission(digest)) core.presence.skipAdmission()
       core.readiness.digestHeard()
       core.startupCheck.heardFrom(server, digest, isReport)
       core.worldLoads.heardFrom(server, digest)
@@ -190,10 +188,7 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
 
 function possibleHolders({ config, links, overlay, swarm, view }: NodeCore): string[] {
   const configured = [...firstPeers({ ...config, peers: [...overlay.unheardPeers()] }), ...swarm.firstPeers()]
-  const members = view.otherServers()
-  // In a large mesh a server is admitted before it has loaded, so its admission proves nothing.
-  const admitted = members.length < MOST_SERVERS_FOR_ADMISSION ? members : []
-  const loadedBefore = admitted.filter((server) => view.admissionOf(server) !== 'loading')
+  const loadedBefore = view.otherServers().filter((server) => view.admissionOf(server) !== 'loading')
   return [...links.unlinked(configured), ...loadedBefore]
 }
 

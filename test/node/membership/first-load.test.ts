@@ -8,6 +8,7 @@ import {
   WorldPosition,
 } from '../../../src/index.js'
 import { isNodeStarting } from '../../../src/node/access/game-api.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestTime } from '../../../src/testing/test-time.js'
 import { TestMesh } from '../../../src/testing.js'
@@ -146,6 +147,12 @@ t.test('a new mesh that is too large for admissions loads without a founder', as
     nodes.push(await mesh.start(host, { listen: { host, port: 7000 }, peers, found: false }))
   await mesh.passUntil(Promise.all(nodes.map(({ ready }) => ready)), { timeoutMs: 60_000 })
   t.same(nodes[0]!.storageIds(), [])
+
+  const late = await mesh.start('late')
+  const core = coreOf(late)
+  const early = new Set<string>()
+  for (; core.startupCheck.stage !== 'loaded'; await mesh.pass(1)) early.add(core.presence.admission)
+  t.same([...early], ['loading'], 'the next start goes by this to tell whether the server has ever loaded')
 })
 
 t.test('a server with its own copy starts and plays in a split', async (t) => {

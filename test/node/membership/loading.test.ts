@@ -252,13 +252,14 @@ t.test('a repeated withdrawal does not wait for the load', async (t) => {
   t.equal((await withdraw({ signal: AbortSignal.abort() })).amount, 5n)
 })
 
-t.test('non-voters that begin a mesh are ready in the end, although a peer never comes', async (t) => {
+t.test('non-voters that begin a mesh are ready once their last peer has come', async (t) => {
   await using mesh = new TestMesh()
   const options = { role: 'member', found: false } as const
   const first = await mesh.start('x', { ...options, peers: ['ws://z:7001'] })
   await mesh.start('y', { ...options, peers: [first.address, 'ws://z:7001'] })
-  await mesh.pass(30_000)
+  await mesh.pass(120_000)
   t.equal(first.status().standing, 'loading')
-  await mesh.pass(40_000)
+  await mesh.start('z', { ...options, listen: { host: 'z', port: 7001 } })
+  await mesh.pass(70_000)
   t.equal(first.status().standing, 'ready')
 })
