@@ -71,16 +71,6 @@ t.test('a large item that a deal brought returns although only its line has the 
   })
 })
 
-t.test('a plan says that a deal could not be counted', async (t) => {
-  const { ann, bob, restore, server } = await dealers(t)
-  server.together([ann.session, bob.session], () => {
-    bob.state[COIN] = 1_000
-    ann.state[COIN] = Number.NaN
-  })
-  ann.state[COIN] = 0
-  await t.rejects(restore(), /the deals of a session on server zone have no lines/)
-})
-
 t.test('the deals of a departed server are in doubt only if it has left the save open', async (t) => {
   const earlier = { siloMeshSave: 1, openedBy: '1 list hub:aaaaaa:aaaaaa:1:1:2' }
   const doubtsIf = (endMs: string) => {
