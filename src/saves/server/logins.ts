@@ -180,6 +180,8 @@ export class Logins {
       }
       // A session that got as far as being open is already writing its last save.
       if (driver.isOpening) driver.end(error)
+      // A read that the signal has cut short rejects with the signal's own reason.
+      if (error === options.signal?.reason) requireNotAborted(options.signal, key)
       throw error
     }
     // The stored save now names this server. A clean close spares the next server from asking it.
