@@ -205,4 +205,6 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   ],
   [7832455970816, 'ageing+beats', 'a backup holds a withdrawal for longer than its timeout'],
   [79378238898176, 'factory+rounds', "a machine's take is late for its disk"],
+  [10920905375744, 'take-overs+keepers', 'a login is aborted while it reads its save once more'],
+  [108540874031104, 'withdrawals+sick', 'a far server copies a megabyte in the smallest pages'],
 ]

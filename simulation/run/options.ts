@@ -13,7 +13,7 @@ import type { SharedStore } from './for-backends.js'
 import { HUNTS } from './hunts.js'
 import { drawOptingOut } from './opting-out.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
-import { drawDormancy } from './sleep-sooner.js'
+import { drawDormancy, withCopiesInTime } from './sleep-sooner.js'
 import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
 import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
 import { withMembers } from './with-members.js'
@@ -217,7 +217,7 @@ function drawForWorkload(seed: number, workload: string): RunOptions {
           (shape.weather ?? ((rates) => rates))(drawFaultRates(random.fork('rates'))),
         ),
   }
-  return shape.adjust?.(options, random) ?? options
+  return withCopiesInTime(shape.adjust?.(options, random) ?? options)
 }
 
 function drawServerCount(random: SeededRandom): number {

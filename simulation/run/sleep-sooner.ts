@@ -5,7 +5,10 @@ import { inspect } from '../../src/node/inspect.js'
 import { CellKind } from '../../src/state/model/cell.js'
 import type { CellTable } from '../../src/state/table/cell-table.js'
 import type { Namespace } from '../../src/state/table/namespace.js'
+import type { RunOptions } from './options.js'
 import type { Run } from './run.js'
+
+const FAR_LATENCY_US = 100_000
 
 /** Limits under which a storage is packed and asleep a moment after each use. */
 export const RESTLESS: DormancyLimits = {
@@ -40,6 +43,13 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
     // With the few storages of a run, only a rule that merges late lets packs stack.
     packGrowth: random.pick([0, 0.5, RESTLESS.packGrowth]),
   }
+}
+
+/** A new server copies 48 pages in a round trip. With the smallest pages, the packs of large batches would take minutes on a far link. */
+export function withCopiesInTime(options: RunOptions): RunOptions {
+  const { batchShare, dormancy, network } = options
+  if (!dormancy || batchShare === 0 || network.maxLatencyUs < FAR_LATENCY_US) return options
+  return { ...options, dormancy: { ...dormancy, pageBytes: Math.max(dormancy.pageBytes, 512) } }
 }
 
 /**

@@ -63,7 +63,8 @@ t.test(
       const item = `minecraft:item_${number}`
       await until(isLinked)
       vault.deposit(item, AMOUNT)
-      await until(() => server.ask('quantity', item), { is: AMOUNT })
+      // The first start refuses reads until it has loaded.
+      await until(() => server.ask('quantity', item).catch(String), { is: AMOUNT })
       cutLinks(winner, ['killed'])
       await until(() => !isLinked())
       const id = await server.ask('withdraw', { item, amount: AMOUNT })
