@@ -128,8 +128,10 @@ export const EPISODES: Readonly<Record<EpisodeName, Episode>> = {
     await mod.play(PLAY_MS, stage.othersThan(server))
     await stage.demand(server, 'connect', async (node) => {
       await node.provider.connect(node.identity)
+      // A subscriber outlasts the reconnection, whereas a loop over `events()` ends with it.
+      if (!reloads) return sales.followSales(server, node)
       sales.start(server, node)
-      if (reloads) registries.start(server, node)
+      registries.start(server, node)
     })
     await mod.play(PLAY_MS / 2)
   },

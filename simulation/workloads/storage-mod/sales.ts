@@ -51,14 +51,19 @@ export class Sales implements Feature {
         this.#handle(server, event)
       },
     }
-    const unseen = new Set<string>()
-    this.#listeners.set(server, { bookkeeper, unseen })
+    this.#listeners.set(server, { bookkeeper, unseen: new Set() })
     // A game that first awaits `ready` subscribes when the events that it has missed are here already.
     if (this.stage.random.chance(0.3)) node.provider.subscribe(bookkeeper)
     else
       this.stage.attempt(server, 'subscribe', () =>
         node.ready.then(() => node.provider.subscribe(bookkeeper)),
       )
+    this.followSales(server, node)
+  }
+
+  followSales(server: Host, node: MeshNode): void {
+    const { unseen } = this.#listeners.get(server)!
+    unseen.clear()
     follow(node.provider.events({ types: [SALE] }), ({ entityId }) => unseen.delete(entityId))
   }
 
