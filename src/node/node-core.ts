@@ -329,7 +329,10 @@ export class NodeCore implements StorageHost {
     this.serverHold = serverHold
     this.meshHold = meshHold
     durableState.partitions.isFollowed = (partition, storage) => this.changes.isFollowed(partition, storage)
-    this.worlds = new HostedWorlds(this, config, (partition) => this.storages.dropped(partition))
+    this.worlds = new HostedWorlds(this, config, (partition) => {
+      this.storages.dropped(partition)
+      this.changes.talliedTexts.dropped(partition)
+    })
   }
 
   get vocabulary(): ItemVocabulary {

@@ -1,6 +1,7 @@
 import type { JournalPosition } from '../base/model/brand.js'
 import type { SiloMeshError } from '../base/model/errors.js'
 import { HOME_CELL } from '../consensus/home/store-migrator.js'
+import { TalliedTexts } from '../durable/checkpoints/tallied-texts.js'
 import type { EncodedDelta } from '../durable/commit/committer.js'
 import type { DurableStateOwner } from '../durable/commit/durable-state.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
@@ -16,9 +17,12 @@ import type { NodeCore } from './node-core.js'
 /** Passes each change of the replicated state and of the journal on to the parts of the node that depend on it. */
 export class StateChanges implements DurableStateOwner {
   private readonly capacityAlarm: CapacityAlarm
+  readonly talliedTexts: TalliedTexts
 
   constructor(private readonly core: NodeCore) {
     this.capacityAlarm = createCapacityAlarm(core)
+    this.talliedTexts = new TalliedTexts(core.durableState.partitions.definitions)
+    for (const partition of core.partitions()) this.talliedTexts.scan(partition)
   }
 
   /** Whether anybody has to be told of the changes in a storage. */
@@ -48,6 +52,9 @@ export class StateChanges implements DurableStateOwner {
       case CellKind.member:
         this.core.directory.changed(entry, writer)
         this.membersChanged()
+        return
+      case CellKind.tally:
+        this.talliedTexts.changed(partition, entry)
         return
       case CellKind.register:
         if (partition.table.keyOf(entry) === HOME_CELL) this.core.home.changed()

@@ -9,6 +9,7 @@ import type { CheckpointParts } from '../items/checkpoints/checkpoint-parts.js'
 import type { MoveGate } from '../items/gate/move-gate.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
+import type { Partition } from '../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../state/partition/provisional.js'
 import type { Membership } from './core/handover.js'
 import type { Acceptances } from './handover/acceptances.js'
@@ -89,8 +90,13 @@ export interface SaveParts extends CheckpointParts {
   readonly awaitFirstLink: (signal: AbortSignal) => Promise<void>
   /** Whether loads wait for the Raft group, as they do while `mayReportStand`, and briefly after every restart. */
   readonly awaitsStrongStore: () => boolean
-  /** Whether that server, or every earlier one of its name, was retired or has left. Without a majority, it goes by what this server knows. */
-  readonly hasRetiredPast: (server: string, limit: Limit) => Promise<boolean>
+  /** Whether a server of that name has ever been retired or has left. */
+  readonly hasEverDeparted: (server: string) => boolean
+  /** Whether this server holds all that any other does of the writes of a lost server, or of its own predecessor. */
+  readonly holdsLastWrites: (partition: Partition, server: string) => boolean
+  readonly hostedPartitions: () => readonly Partition[]
+  /** The other hosts of a world's partition that have to be asked for its tallies. */
+  readonly hostsWithTallies: (partition: string) => readonly string[]
   /** Whether the mesh still treats this server's undo log as valid. The answer may take a round trip to the leader. */
   readonly isLogConfirmed: () => Promise<boolean>
   readonly membershipOf: (server: string) => Membership

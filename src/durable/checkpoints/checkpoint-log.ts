@@ -17,6 +17,7 @@ import { Definitions } from '../../state/partition/definitions.js'
 import type { JournalNote } from '../../state/partition/journal-notes.js'
 import { bounded, joined, MAX_UNSURE, type UnsureMoves } from '../ledger/core/unsure.js'
 import { isSameCheckpoint, type MarkFacts } from './mark.js'
+import type { MoveTallies } from './move-tallies.js'
 import { OperationInterner } from './operation-interner.js'
 import { type CheckpointScope, scopeKeys } from './scope.js'
 import { type OperationTraits, ScopeFence } from './scope-fence.js'
@@ -104,6 +105,8 @@ export class CheckpointLog {
   readonly fence = new ScopeFence()
   /** Undefined during the replay. */
   insertions: UnsavedInsertions | undefined
+  /** Undefined during the replay. */
+  tallies: MoveTallies | undefined
   /** If set, it gets each operation of the journal by its number, even one that a save has made final. It is dropped after the replay. */
   replayed: Map<number, ReplayedOperation> | undefined
   /**
@@ -183,7 +186,7 @@ export class CheckpointLog {
     const kept: Kept = { operation: compact, journalled: undefined }
     this.keep(kept)
     for (const scope of compact.scopes) this.fence.guardOf(scope)?.logged(compact)
-    return noteOf(kept)
+    return noteOf(kept, this.tallies?.ofOperation(compact))
   }
 
   /**
@@ -195,7 +198,10 @@ export class CheckpointLog {
     operation.undone = undone
     for (const scope of operation.scopes)
       if (operation.number >= this.unsavedFrom(scope)) this.insertions?.undone(scope, operation, amount)
-    return noteOf(this.find(operation) ?? { operation, journalled: undefined })
+    return noteOf(
+      this.find(operation) ?? { operation, journalled: undefined },
+      this.tallies?.ofUndo(operation, amount),
+    )
   }
 
   /** The operations that may yet be undone. Those after a finalised mark must not change, since they are sent in pages. */
@@ -562,6 +568,7 @@ export class CheckpointLog {
     const from = this.unsavedFrom(scope)
     const addsMark = marks.length > (this.scopes.get(scope)?.marks.length ?? 0)
     this.replaceMarks(change)
+    this.tallies?.marksChanged(scope)
     if (!addsMark || from !== this.unsavedFrom(scope)) this.insertions?.recount(scope)
   }
 
@@ -786,11 +793,12 @@ function firstNumber(marks: readonly Mark[]): number {
   return marks.find(({ isKept }) => isKept)?.at ?? Number.POSITIVE_INFINITY
 }
 
-function noteOf(kept: Kept): JournalNote {
+function noteOf(kept: Kept, tallies: JournalNote['tallies']): JournalNote {
   // The amount is captured now, because a later undo has its own note.
   const { operation } = kept
   const { undone } = operation
   return {
+    tallies,
     journalled: () => {
       kept.journalled = undone
       return encodeOperation(operation, undone)

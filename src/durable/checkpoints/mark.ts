@@ -79,7 +79,12 @@ export function justAfter(mark: MarkFacts): MarkFacts {
 /** Whether two marks of one scope are equal, or one is an alias of the other. */
 export function isSameCheckpoint(one: Omit<MarkFacts, 'scope'>, other: Omit<MarkFacts, 'scope'>): boolean {
   if (one.text === other.text) return true
-  return one.madeMs === other.madeMs && one.text.replace(ALIAS, '$1') === other.text.replace(ALIAS, '$1')
+  return one.madeMs === other.madeMs && withoutAlias(one.text) === withoutAlias(other.text)
+}
+
+/** What a mark and all its aliases have in common. */
+export function withoutAlias(text: string): string {
+  return text.replace(ALIAS, '$1')
 }
 
 function isScope(key: string): boolean {

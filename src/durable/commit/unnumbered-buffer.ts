@@ -40,6 +40,7 @@ const MERGED_KINDS: ReadonlySet<number> = new Set([
   CellKind.event,
   CellKind.provisional,
   CellKind.operation,
+  CellKind.tally,
 ])
 
 /** The kinds that are written once and removed when they expire. */

@@ -34,6 +34,7 @@ export function beginMark(
   const { host, journal, log, openGroups, recorder, whenDurable } = parts
   host.requireWritable()
   const facts = nextMark(parts, scope)
+  if (kind !== 'manual') log.tallies?.announce()
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
   const linesSynced = recorder?.linesSoFar()

@@ -1,9 +1,9 @@
-import { serverOfReplica } from '../../base/model/identity.js'
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
-import { holdsWithin, type Limit } from '../../base/util/deadline.js'
+import { holdsWithin } from '../../base/util/deadline.js'
 import { Pacer } from '../../base/util/pacer.js'
 import { RENAMES_KEY } from '../../consensus/registry/keys.js'
+import { MoveTallies } from '../../durable/checkpoints/move-tallies.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { followRenames } from '../../items/checkpoints/follow-renames.js'
@@ -22,6 +22,7 @@ import { alertOf } from '../alert.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
 import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
+import { tallyParts } from './tally-parts.js'
 
 /** The snapshot of a well-equipped player takes up to a millisecond. */
 const SNAPSHOTS_PER_TURN = 4
@@ -29,6 +30,12 @@ const SNAPSHOTS_PER_TURN = 4
 /** Creates `node.checkpoints` and `node.saves`, which share one undo log. */
 export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; saves: Saves } {
   const parts = checkpointParts(core)
+  parts.log.tallies = new MoveTallies(parts.log, {
+    ...parts,
+    random: core.environment.random,
+    runningMs: () => parts.runningTime.nowMs(),
+    wrote: (partition) => core.groupOf(partition),
+  })
   const saves = new Saves(saveParts(core, parts))
   core.on('compensated', ({ scope }) => saves.compensated(scope))
   core.on('incarnation', () => saves.marksLost())
@@ -149,43 +156,14 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
     awaitFirstLink: (signal) => awaitFirstLink(core, signal),
     awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
-    hasRetiredPast: async (server, limit) =>
-      (await hasEverDeparted(core, server, limit)) && !hasUnretiredPast(core, server),
+    hasEverDeparted: (server) => view.hasEverDeparted(server),
+    ...tallyParts(core),
     isLogConfirmed: () => isLogConfirmed(core),
     membershipOf: (server) => {
       if (view.hasDeparted(server)) return 'departed'
       return directory.get(server) ? 'member' : 'unknown'
     },
   }
-}
-
-/** The server that replaces a retired one loads its chunks before it has the Raft log, so it has to ask. */
-async function hasEverDeparted(
-  { config, registry, view }: NodeCore,
-  server: string,
-  { signal, timeoutMs }: Limit,
-): Promise<boolean> {
-  if (view.hasEverDeparted(server)) return true
-  try {
-    await registry.parts.store.barrier({ timeoutMs, ...(signal && { signal }) })
-  } catch (error) {
-    config.logger.debug({ error, server }, 'the Raft group cannot say whether a server was retired')
-  }
-  return view.hasEverDeparted(server)
-}
-
-/** A mark names no incarnation, so it may also be from a directory that the replacement has lost, and may find again. */
-function hasUnretiredPast({ durableState, view }: NodeCore, server: string): boolean {
-  if (view.hasDeparted(server)) return false
-  const { gone, shared } = durableState.partitions
-  const incarnations = [...shared.replicas().map(({ replica }) => replica), shared.folds.lastReleased(server)]
-  return incarnations.some(
-    (replica) =>
-      replica !== undefined &&
-      serverOfReplica(replica) === server &&
-      replica !== view.lastReplicaOf(server) &&
-      !gone.has(replica),
-  )
 }
 
 function storeParts(core: NodeCore): Pick<SaveParts, 'admission' | 'stores'> {

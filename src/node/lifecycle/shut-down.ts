@@ -8,6 +8,7 @@ import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
 import type { StoreMigrator } from '../../consensus/home/store-migrator.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
+import type { DiskWatch } from '../../durable/health/disk-watch.js'
 import type { LineSender } from '../../history/line-sender.js'
 import type { Keepers } from '../../items/keepers/keepers.js'
 import type { Consistency } from '../../items/levels/consistency.js'
@@ -39,6 +40,7 @@ export interface ShutDownParts extends LeavingParts {
   readonly backends: readonly BackendDriver[]
   readonly consistency: Consistency
   readonly departedNames: DepartedNames
+  readonly disk: Pick<DiskWatch, 'isAside'>
   readonly disposableServers: DisposableServers
   readonly duplicates: DuplicateWatch
   readonly events: EventParts
@@ -102,6 +104,10 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   const beganMs = core.environment.clock.monotonicMs()
   if (awaitsNumbering(core)) await untilNumbering(core)
   if (core.duplicates.isSettling) await core.duplicates.settle()
+  const isForGood =
+    (options.depart === true && staysBecause === undefined) || core.config.dataDir === undefined
+  if (isForGood && !durableState.committer.numberingHeld && !core.disk.isAside && !core.membershipError)
+    durableState.checkpoints.tallies?.clearUnused(durableState.partitions.byName.values())
   let unfinished = staysBecause
   if (options.depart && unfinished === undefined && durableState.partitions.worlds().length > 0)
     unfinished = await handOverWorlds(core)

@@ -25,9 +25,10 @@ export interface Holder {
  * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
  * - 'notice': the mark's owner sends this to all others before a lent session reads the save; see `LentNotices`.
+ * - 'tallies': asks a host of worlds, and not the owner, what has followed the mark there; see `LostLogs`.
  */
 export interface HandoverRequest {
-  readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice'
+  readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice' | 'tallies'
   readonly mark: SaveMark
   readonly offset: number
   /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */
@@ -42,6 +43,8 @@ export interface Done {
   readonly undone: readonly SaveCorrection[]
   /** In the answer to a recall: there is evidence that the session is over. */
   readonly hasEnded?: boolean
+  /** Set if the corrections come from tallies, because the undo log is lost. A host lists the partitions for which it speaks. */
+  readonly talliedIn?: readonly string[]
 }
 
 export type NotDone =
@@ -83,6 +86,8 @@ export type FinishedHandover =
       readonly mark: SaveMark
       readonly corrections: readonly SaveCorrection[]
       readonly undone: readonly SaveCorrection[]
+      /** The owner had lost its undo log, so it has undone nothing. */
+      readonly isTallied?: true
     }
   /** The moves that followed the mark can never be determined. */
   | {
@@ -132,7 +137,13 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
       const corrections = [...handover.corrections, ...reply.corrections]
       return handover.state === 'fencing' || reply.hasMore
         ? { state: 'reconciling', mark, firstStep, corrections }
-        : { state: 'reconciled', mark, corrections, undone: reply.undone }
+        : {
+            state: 'reconciled',
+            mark,
+            corrections,
+            undone: reply.undone,
+            ...(reply.talliedIn && { isTallied: true }),
+          }
     }
     case 'busy':
     case 'in-use':

@@ -1,5 +1,5 @@
-/** The longest that a save which may be taken over waits for its moves to reach a peer. */
-const MAX_REPLICATION_WAIT_MS = 250
+/** The longest that a save waits for its moves to reach a peer. */
+export const MAX_REPLICATION_WAIT_MS = 250
 /** The longest gap between two requests of one waiting login, as a multiple of `callbackTimeoutMs`. */
 const MAX_GAP_OF_SERIES = 10
 
@@ -13,8 +13,8 @@ export interface SavePolicy {
    * insert what they have just produced.
    */
   readonly savesPromptly: 'every-move' | 'uncovered-insertions' | 'nothing'
-  /** How long a save waits for its moves to reach a peer, if at all. */
-  readonly replicationWaitMs: number | undefined
+  /** How long a save waits for its moves to reach a peer. A save with moves that only a lost disk had would double or lose them. */
+  readonly replicationWaitMs: number
   /**
    * How long a failing write is retried before the failure counts as permanent. A statement whose connection was lost
    * may still commit, so it has to be retried, but a store that always refuses a save must not block later logins for
@@ -38,7 +38,7 @@ export function policyOf(options: PolicyOptions, isPlayer: boolean): SavePolicy 
   return {
     allowsTakeOver,
     savesPromptly: allowsTakeOver ? 'every-move' : withoutTakeOver,
-    replicationWaitMs: allowsTakeOver ? Math.min(MAX_REPLICATION_WAIT_MS, takeOverAfterMs / 4) : undefined,
+    replicationWaitMs: Math.min(MAX_REPLICATION_WAIT_MS, (takeOverAfterMs ?? Number.POSITIVE_INFINITY) / 4),
     retryLimitMs: callbackTimeoutMs,
     requestGapMs: MAX_GAP_OF_SERIES * callbackTimeoutMs,
   }

@@ -58,7 +58,7 @@ export class CutWriter {
     await Promise.all(this.cutSaves.map(({ save }) => save.durable()))
     const sessions = this.cutSaves.map(({ member }) => member.session)
     // What a chunk has taken from a storage may now be in the save of a player, so all members wait if one has to.
-    const waitMs = Math.max(...sessions.map(({ policy }) => policy.replicationWaitMs ?? 0))
+    const waitMs = Math.max(...sessions.map(({ policy }) => policy.replicationWaitMs))
     if (waitMs === 0 || this.parts.heldByLasting) return
     const inBeat = !sessions.some(({ queue }) => queue.isSaveAwaited)
     await Promise.all(sessions.map(({ key }) => movesReplicated(this.parts, key, waitMs, inBeat)))

@@ -21,6 +21,7 @@ import {
   type HandoverAnswer,
   requestFromTuple,
 } from './handover-messages.js'
+import { LostLogs } from './lost-logs.js'
 import type { SaveOwner } from './save-owner.js'
 
 /** How long one attempt at a request waits for its answer. */
@@ -35,6 +36,7 @@ const MAX_CONTROL_ANSWER_BYTES = 4_096
 export class HandoverChannel {
   readonly notices: LentNotices
   private readonly requests: PeerRequests<HandoverAnswer>
+  private readonly lostLogs: LostLogs
 
   constructor(
     private readonly parts: SaveParts,
@@ -42,13 +44,17 @@ export class HandoverChannel {
   ) {
     this.requests = new PeerRequests(parts.host.environment.scheduler)
     this.notices = new LentNotices(parts, this)
+    this.lostLogs = new LostLogs(parts, (server, request) => this.send(server, request, {}))
   }
 
   /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
   async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
     const { freedIds, membershipOf } = this.parts
     const { checkpoint, owner } = handover.mark
-    const answer = await this.ask(nextRequest(handover), limit)
+    const request = nextRequest(handover)
+    const answer =
+      (await this.ask(request, limit)) ??
+      (membershipOf(owner) === 'departed' ? this.lostLogs.answer(request) : undefined)
     if (answer?.status !== 'done')
       return this.unlessRestored(
         afterReply(handover, answer ?? { status: 'silent', membership: membershipOf(owner) }),
@@ -77,8 +83,18 @@ export class HandoverChannel {
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
     const { serverId } = this.parts
-    if (request.mark.owner === serverId) return this.owner.answer(request, serverId)
+    if (request.mark.owner === serverId) return this.answer(request, serverId)
+    if (request.step === 'release') this.lostLogs.released(request.mark)
     return this.send(request.mark.owner, request, limit)
+  }
+
+  private answer(request: HandoverRequest, asker: string): HandoverAnswer {
+    const { lostLogs } = this
+    if (request.step === 'tallies') return lostLogs.answerAsHost(request)
+    if (request.step === 'release') lostLogs.released(request.mark)
+    const answer = this.owner.answer(request, asker)
+    const isUnknown = request.step === 'reconcile' && answer.status === 'unverifiable'
+    return (isUnknown ? lostLogs.answerForPredecessor(request) : undefined) ?? answer
   }
 
   /** Sends a request to another server, and resolves as `ask` does. */
@@ -106,8 +122,8 @@ export class HandoverChannel {
       return
     }
     const isNotice = request.step === 'notice'
-    if (request.mark.owner !== (isNotice ? server : this.parts.serverId)) return
-    const answer = this.owner.answer(request, server)
+    if (request.step !== 'tallies' && request.mark.owner !== (isNotice ? server : this.parts.serverId)) return
+    const answer = this.answer(request, server)
     if (isNotice && answer.status === 'done') this.notices.note(request.mark)
     if (request.step === 'release') return
     this.parts.sendMovesTo(server)

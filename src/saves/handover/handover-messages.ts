@@ -31,15 +31,19 @@ import { MAX_FREEING_WRITES } from './freed-ids.js'
 /** The most corrections in one answer. */
 export const MAX_PAGE_CORRECTIONS = 256
 const MAX_DETAIL_LENGTH = 512
+/** It is well above the worlds that one server may host. */
+const MAX_TALLIED_PARTITIONS = 1_024
 
 /** The wire carries positions in these lists. */
-const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice'] as const
+const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice', 'tallies'] as const
 const STATUSES = ['done', 'busy', 'unverifiable', 'in-use'] as const
 /** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
 const UNFENCED_DETAIL = 'the save has been opened there since this login began'
 
 /** `awaited` are the writes that the asker must hold before the player acts; see `FreedIds`. */
 export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[] }) | NotDone
+
+export const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] } as const
 
 export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): Uint8Array {
   // Earlier versions skip the holder, and answer as to any fence.
@@ -63,6 +67,7 @@ function answerToWire(answer: HandoverAnswer): WireValue[] {
   }
   const { awaited, corrections, hasMore, undone } = answer
   const fields = [status, corrections.map(correctionToWire), hasMore, awaited.map(positionToWire)]
+  if (answer.talliedIn) return [...fields, [], false, answer.talliedIn]
   if (answer.hasEnded) return [...fields, [], true]
   return undone.length > 0 ? [...fields, undone.map(correctionToWire)] : fields
 }
@@ -103,7 +108,13 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const undone = expectArray(fields[8] ?? [], MAX_PAGE_CORRECTIONS, 'save_answer.undone').map(
     correctionFromWire,
   )
-  return { status, corrections, hasMore, awaited, undone, ...(fields[9] === true && { hasEnded: true }) }
+  const talliedIn =
+    fields[10] !== undefined &&
+    expectArray(fields[10], MAX_TALLIED_PARTITIONS, 'save_answer.tallied_in').map((name) =>
+      expectString(name, MAX_PARTITION_LENGTH, 'save_answer.tallied_in'),
+    )
+  const flags = { ...(fields[9] === true && { hasEnded: true }), ...(talliedIn && { talliedIn }) }
+  return { status, corrections, hasMore, awaited, undone, ...flags }
 }
 
 function positionToWire({ number, partition, replica }: WritePosition): WireValue {

@@ -20,6 +20,8 @@ export interface InheritingSession {
   readonly signal: AbortSignal
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
+  /** See `undoByTake`. */
+  undoByTake(correction: SaveCorrection): void
   readonly queue: { save(): Promise<void> }
   closeUnattended(reason: Error): Promise<void>
 }
@@ -40,6 +42,8 @@ export class InheritedMarks {
   unsaved: readonly FinishedHandover[] = []
   /** The reports that wait for the end of the login, or undefined after that. */
   private deferredReports: SaveReconciliation[] | undefined = []
+  /** The insertions of lost servers, which wait for the end of the login too. */
+  private readonly lostInsertions: SaveCorrection[] = []
 
   constructor(
     private readonly parts: SaveParts,
@@ -90,6 +94,12 @@ export class InheritedMarks {
     const reports = this.deferredReports ?? []
     this.deferredReports = undefined
     for (const report of reports) this.report(report)
+    this.undoLostInsertions()
+  }
+
+  private undoLostInsertions(): void {
+    if (this.deferredReports || this.options.isLent) return
+    for (const correction of this.lostInsertions.splice(0)) this.session.undoByTake(correction)
   }
 
   private async reconcileOne(mark: SaveMark): Promise<void> {
@@ -119,6 +129,8 @@ export class InheritedMarks {
       const { corrections, undone } = outcome
       if (corrections.length + undone.length > 0)
         this.report({ serverId, outcome: 'reconciled', undone, corrections })
+      if (outcome.isTallied) this.lostInsertions.push(...corrections.filter(({ amount }) => amount < 0n))
+      this.undoLostInsertions()
       return
     }
     if (outcome.isOutdated) this.parts.outdated.loaded(outcome.mark)

@@ -139,7 +139,7 @@ export class SaveLoader {
       if (handover)
         this.requireLoadable(
           handover,
-          usesTakeOver || (acceptsRetired === true && (await this.isOfRetired(handover))),
+          usesTakeOver || (acceptsRetired === true && this.isOfRetired(handover)),
         )
 
       // The commit of a new mark would free the operations that followed this server's carried one.
@@ -300,15 +300,11 @@ export class SaveLoader {
   }
 
   /**
-   * Whether the handover has failed because its owner was retired. A new server of that name only answers that it does
-   * not know the mark.
+   * Whether the handover has failed because its owner was retired without leaving tallies, as one of 0.10.0 is. A new server of that name
+   * only answers that it does not know the mark.
    */
-  private async isOfRetired(handover: FinishedHandover): Promise<boolean> {
-    if (handover.state === 'reconciled' || isOfOutdatedSave(handover)) return false
-    const { signal, timeoutMs } = this.options
-    const isRetired = await this.parts.hasRetiredPast(handover.mark.owner, { signal, timeoutMs })
-    this.requireWanted()
-    return isRetired
+  private isOfRetired(handover: FinishedHandover): boolean {
+    return !isOfOutdatedSave(handover) && this.parts.hasEverDeparted(handover.mark.owner)
   }
 
   /**

@@ -13,7 +13,6 @@ import {
 } from '../../base/model/errors.js'
 import { UNDO_AT_STOP_MS, UNDO_BORROW_MS } from '../../base/model/timings.js'
 import { holdsWithin } from '../../base/util/deadline.js'
-import { jsonSafe } from '../../base/util/json-safe.js'
 import { remember } from '../../base/util/remember.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { MAX_SCOPES } from '../../durable/checkpoints/checkpoint-log.js'
@@ -28,14 +27,12 @@ import type { HandoverRequest } from '../core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from '../core/owner-rules.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { isClaimable, isFenced, isOfSession, type SaveMark } from '../core/save-mark.js'
-import type { SaveParts } from '../save-parts.js'
-import { type NetChange, netChanges, undoneChanges } from './corrections.js'
-import { type HandoverAnswer, MAX_PAGE_CORRECTIONS } from './handover-messages.js'
+import { MAX_REPLICATION_WAIT_MS } from '../core/save-policy.js'
+import { movesReplicated, type SaveParts } from '../save-parts.js'
+import { describeChange, netChanges, pageOf, undoneChanges } from './corrections.js'
+import { DONE, type HandoverAnswer } from './handover-messages.js'
 
 const POLL_MS = 10
-/** A page of corrections ends once its item texts have this many characters. */
-const PAGE_CHARACTERS = 32_768
-const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] } as const
 const IN_USE = { status: 'in-use', detail: 'it has a session of the save' } as const
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
@@ -208,7 +205,7 @@ export class SaveOwner {
       const untilMs = host.environment.clock.monotonicMs() + UNDO_BORROW_MS
       await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
-      return netChanges(log.since(scope, { at })).map((change) => this.describe(change))
+      return netChanges(log.since(scope, { at })).map((change) => describeChange(this.parts, change))
     } finally {
       this.running.delete(scope)
     }
@@ -313,8 +310,10 @@ export class SaveOwner {
         operations.filter((operation) => outcomeOf(operation) === 'items-gone'),
       )
     }
+    // The asker's save will drop this mark, so the undo must not vanish with this server's disk.
+    await movesReplicated(this.parts, scope, MAX_REPLICATION_WAIT_MS)
     // The finalisation frees the operations that have been undone.
-    const undone = this.pageOf(undoneChanges(log.since(scope, log.require(checkpoint))))
+    const undone = pageOf(this.parts, undoneChanges(log.since(scope, log.require(checkpoint))))
     const position = changeMarks(journal, [log.finalising(checkpoint, isClaimable(save))])
     const finalised = log.require(checkpoint)
     const withIds = log.since(scope, finalised).filter(({ operationId }) => operationId !== undefined)
@@ -322,7 +321,7 @@ export class SaveOwner {
       (name) => partition(name) ?? [],
     )
     await Promise.all([whenDurable(position), freedIds.announce(scope, partitions)])
-    // The asker's save will drop this mark, so the undo must not vanish with a disposable server.
+    // Any peer will not do for a disposable server, since that one may be disposable too.
     await this.parts.heldByLasting?.({ timeoutMs: UNDO_BORROW_MS })
     this.durablyFinalised.set(finalised, undone)
   }
@@ -355,7 +354,7 @@ export class SaveOwner {
     const awaited = asker === this.parts.serverId ? [] : this.parts.freedIds.positionsOf(scope)
     if (!awaited) return busy('it has yet to replicate the undo')
     const changes = netChanges(this.parts.log.since(scope, mark))
-    const corrections = this.pageOf(changes.slice(offset))
+    const corrections = pageOf(this.parts, changes.slice(offset))
     const hasMore = offset + corrections.length < changes.length
     return {
       status: 'done',
@@ -364,23 +363,6 @@ export class SaveOwner {
       awaited,
       undone: hasMore ? [] : this.durablyFinalised.get(mark)!,
     }
-  }
-
-  /** Describes as many of the first changes as fit into an answer. */
-  private pageOf(changes: readonly NetChange[]): SaveCorrection[] {
-    const corrections: SaveCorrection[] = []
-    let characters = 0
-    for (const change of changes.slice(0, MAX_PAGE_CORRECTIONS)) {
-      const correction = this.describe(change)
-      corrections.push(correction)
-      characters += correction.text.length
-      if (characters >= PAGE_CHARACTERS) break
-    }
-    return corrections
-  }
-
-  private describe(change: NetChange): SaveCorrection {
-    return jsonSafe({ ...change, ...this.parts.describeItem(change.item) })
   }
 
   private release(save: SaveMark): HandoverAnswer {

@@ -247,7 +247,7 @@ export class SaveQueue {
     // After a power cut the storages must not be older than the save.
     await save.durable()
     const { replicationWaitMs } = session.policy
-    if (replicationWaitMs !== undefined && !session.lastingServer && !save.isStandIn)
+    if (!session.lastingServer && !save.isStandIn)
       await this.replication.wait(replicationWaitMs, !this.isSaveAwaited)
     session.requireNotEnded()
     return save

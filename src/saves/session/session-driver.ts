@@ -21,6 +21,7 @@ import type { Urgency } from '../../durable/checkpoints/core/insertions-view.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { SaveCorrection } from '../core/save-correction.js'
 import type { SaveDebt } from '../core/save-envelope.js'
 import { type SaveMark, SESSION_ID_BYTES, sessionId } from '../core/save-mark.js'
 import { policyOf, type SavePolicy } from '../core/save-policy.js'
@@ -41,6 +42,7 @@ import type { HandoverChannel } from '../handover/handover-channel.js'
 import { InheritedMarks, type InheritingSession } from '../handover/inherited-marks.js'
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { LocalSession } from '../handover/save-owner.js'
+import { undoByTake } from '../handover/undo-by-take.js'
 import { SessionGate } from '../hold/session-gate.js'
 import { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions } from '../save-options.js'
@@ -235,6 +237,12 @@ export class SessionDriver
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
     this.signal.throwIfAborted()
     return loaded
+  }
+
+  undoByTake(correction: SaveCorrection): void {
+    undoByTake(this.parts, this, correction).catch((error: unknown) =>
+      this.parts.alert({ scope: this.key, error }, `a debt of ${this.key} stays open: ${String(error)}`),
+    )
   }
 
   correctLate(corrections: readonly SaveDebt[]): void {

@@ -256,6 +256,8 @@ export class FoldWriter {
     )
       return false
     if (kind === CellKind.provisional) return despiteDamage(() => this.takeProvisional(entry)) ?? true
+    // A tally that its writer has emptied has only its expiry.
+    if (kind === CellKind.tally && table.objectValue(row).length === 1) return false
     if (kind === CellKind.event) return this.takeEvent(entry, row)
     const value = this.valueToTake(entry, row, kind)
     if (value === undefined) return false

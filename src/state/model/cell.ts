@@ -40,6 +40,8 @@ export const CellKind = {
   duplicate: 14,
   /** A successor's copy of an event of a folded replica: see folded-event.ts. Namespace '', key = event id. */
   foldedEvent: 15,
+  /** What a container has moved since its save: see tally-cells.ts. Namespace = a hash of the replica, key = a slot. */
+  tally: 16,
 } as const
 
 /** Highest kind number accepted; kinds unknown to this version are kept and passed on, never dropped. */

@@ -1,10 +1,12 @@
 import { inParts } from '../../base/codec/parts.js'
-import type { Generation } from './own-writes.js'
+import type { Generation, OwnWrite } from './own-writes.js'
 
-/** A record that accompanies a local write into this server's journal but is never replicated. */
+/** A record that accompanies a local write into this server's journal but is never replicated itself. */
 export interface JournalNote {
   /** Returns the encoded record. It is called when the record is appended together with its writes. */
   journalled(): Uint8Array
+  /** The cells that replicate the gist of the record. They join the batch of its writes. */
+  readonly tallies?: readonly OwnWrite[] | undefined
 }
 
 /** Holds the notes of unflushed writes, by generation. */

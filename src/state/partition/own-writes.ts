@@ -251,10 +251,12 @@ export class OwnWrites {
     for (const write of writes) bytes += additionBytes(write)
     const most = writes.length * MAX_COUNTER_BYTES + bytes
     assertInvariant(most <= MAX_SPAN_BYTES, 'D4', 'a batch larger than a message may be')
-    const entries = writes.map(({ entry }) => entry)
+    let all = writes
+    for (const { note } of writes) if (note?.tallies) all = all.concat(note.tallies)
+    const entries = all.map(({ entry }) => entry)
     if (!this.roomFor(entries, bytes)) this.closeGeneration()
     this.joinSpan(entries)
-    for (const write of writes) this.write(write)
+    for (const write of all) this.write(write)
   }
 
   private write({ entry, deposited, withdrawn, compensated, granted, object, note }: OwnWrite): void {

@@ -566,7 +566,8 @@ export class Partition {
     else if (kind === CellKind.counter) this.recount.around(entry, () => this.dropRow(row, true))
     else {
       this.dropRow(row, true)
-      if (kind === CellKind.member || kind === CellKind.provisional) this.onChange(entry)
+      if (kind === CellKind.member || kind === CellKind.provisional || kind === CellKind.tally)
+        this.onChange(entry)
       if (table.isUnused(entry) && !this.own.pendingObject(entry)) table.removeEntry(entry)
     }
   }

@@ -20,6 +20,7 @@ import type { RoundPorts } from './round-ports.js'
 const KINDS_OF_MOVES: ReadonlySet<number> = new Set([
   CellKind.counter,
   CellKind.operation,
+  CellKind.tally,
   CellKind.clock,
   CellKind.held,
 ])

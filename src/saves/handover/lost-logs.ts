@@ -1,0 +1,179 @@
+/**
+ * Answers a handover whose owner has lost its undo log, from the *tallies* that travelled with the moves (invariant U19). The loader
+ * does that for a server that has left, and a server under the same name does it for its predecessor.
+ *
+ * The moves stay in the storages, and become corrections. Nothing is written, so every server arrives at the same ones, and the
+ * save that drops the mark applies them once.
+ */
+
+import { isDeepStrictEqual } from 'node:util'
+import { remember } from '../../base/util/remember.js'
+import { predatesRestore } from '../../durable/checkpoints/mark.js'
+import { headersIn, namespaceOf, tagOf, talliesIn } from '../../durable/checkpoints/tally-cells.js'
+import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
+import type { Partition } from '../../state/partition/partition.js'
+import type { HandoverRequest } from '../core/handover.js'
+import { busy } from '../core/owner-rules.js'
+import type { SaveMark } from '../core/save-mark.js'
+import type { SaveParts } from '../save-parts.js'
+import { type NetChange, netTallies, pageOf } from './corrections.js'
+import { DONE, type HandoverAnswer } from './handover-messages.js'
+
+/** The most scopes whose lost marks are remembered, and the most marks whose tallies in other worlds are. */
+const MAX_REMEMBERED = 16_384
+const INCOMPLETE = busy('it has lost its data, and not every server has said which of its writes it holds')
+
+type Send = (server: string, request: HandoverRequest) => Promise<HandoverAnswer | undefined>
+
+export class LostLogs {
+  /** By scope, the predecessor's mark for which this server has answered. It goes when a later save is stored. */
+  private readonly answered = new Map<string, string>()
+  /** By the checkpoint of a mark and its position, its tallies in the worlds that this server does not host, or that they are being fetched. */
+  private readonly fetched = new Map<string, readonly NetChange[] | 'asking'>()
+
+  constructor(
+    private readonly parts: SaveParts,
+    private readonly send: Send,
+  ) {}
+
+  /** As `answer`, for a mark in this server's name that its log lacks. */
+  answerForPredecessor(request: HandoverRequest): HandoverAnswer | undefined {
+    const { scope, text } = request.mark.checkpoint
+    // Only a load makes a mark here, so this save is an older copy, unless the login that had loaded it has failed.
+    if (this.parts.log.newestMark(scope) && this.answered.get(scope) !== text) return undefined
+    const answer = this.answer(request)
+    if (answer?.status === 'done') remember(this.answered, scope, text, MAX_REMEMBERED)
+    return answer
+  }
+
+  /** A stored save has dropped the mark. */
+  released(mark: SaveMark): void {
+    this.answered.delete(mark.checkpoint.scope)
+    this.fetched.delete(keyOf(mark))
+  }
+
+  /** Returns undefined if the tallies cannot speak for the mark, as when its server ran 0.10.0. */
+  answer({ mark, offset, step }: HandoverRequest): HandoverAnswer | undefined {
+    const { holdsLastWrites, latestRestore, partition } = this.parts
+    const shared = partition(SHARED_PARTITION)!
+    if (!holdsLastWrites(shared, mark.owner)) return INCOMPLETE
+    const own = namespaceOf(shared)
+    const headers = [...headersIn(shared)].filter(
+      ({ namespace, server }) => server === mark.owner && namespace !== own,
+    )
+    if (headers.length === 0) return undefined
+
+    const worlds = [...new Set(headers.flatMap((header) => header.worlds))].map(partitionOfWorld)
+    const hosted = this.parts.hostedPartitions().filter(({ name }) => worlds.includes(name))
+    if (!hosted.every((each) => holdsLastWrites(each, mark.owner))) return INCOMPLETE
+    const others = worlds.filter((name) => !hosted.some((each) => each.name === name))
+    const elsewhere = others.length === 0 ? [] : this.fetch(mark, others)
+    if (!elsewhere) return busy('it has lost its data, and not every host of its worlds has answered yet')
+
+    const namespaces = new Set(headers.map(({ namespace }) => namespace))
+    const here = [shared, ...hosted].flatMap((each) =>
+      talliedSince(each, mark, (name) => namespaces.has(name)),
+    )
+    const tallies = [...here, ...elsewhere]
+    // After a restore of the whole mesh, a mark that no tally names may be later than the backup.
+    const restore = latestRestore()
+    if (tallies.length === 0 && restore !== undefined && predatesRestore(mark.checkpoint, restore))
+      return undefined
+    return step === 'reconcile' ? this.page(tallies, offset, []) : DONE
+  }
+
+  /** Tells a server that lacks some worlds what has followed the mark in those of this one. */
+  answerAsHost({ mark, offset }: HandoverRequest): HandoverAnswer {
+    const { holdsLastWrites, hostedPartitions } = this.parts
+    const worlds = hostedPartitions().filter(
+      (each) => each.name !== SHARED_PARTITION && holdsLastWrites(each, mark.owner),
+    )
+    const tallies = worlds.flatMap((each) => talliedSince(each, mark, () => true))
+    return this.page(
+      tallies,
+      offset,
+      worlds.map(({ name }) => name),
+    )
+  }
+
+  private page(tallies: readonly NetChange[], offset: number, talliedIn: readonly string[]): HandoverAnswer {
+    const changes = netTallies(tallies)
+    const corrections = pageOf(this.parts, changes.slice(offset))
+    return { ...DONE, corrections, hasMore: offset + corrections.length < changes.length, talliedIn }
+  }
+
+  /** Returns undefined until the hosts have answered. The asker of the handover repeats its request meanwhile. */
+  private fetch(mark: SaveMark, worlds: readonly string[]): readonly NetChange[] | undefined {
+    const key = keyOf(mark)
+    const known = this.fetched.get(key)
+    if (known !== undefined) return known === 'asking' ? undefined : known
+    remember(this.fetched, key, 'asking', MAX_REMEMBERED)
+    void this.askHosts(mark, worlds).then((tallies) => {
+      if (tallies) remember(this.fetched, key, tallies, MAX_REMEMBERED)
+      else this.fetched.delete(key)
+    })
+    return undefined
+  }
+
+  /** Any one host may have got the lost server's last writes, so all hosts of a world have to agree. */
+  private async askHosts(mark: SaveMark, worlds: readonly string[]): Promise<NetChange[] | undefined> {
+    const hostsOfWorlds = new Map(worlds.map((name) => [name, this.parts.hostsWithTallies(name)]))
+    const hosts = [...new Set([...hostsOfWorlds.values()].flat())]
+    const answers = await Promise.all(hosts.map((host) => this.askHost(host, mark)))
+    const agreed: NetChange[] = []
+    for (const [name, ofWorld] of hostsOfWorlds) {
+      const reports = ofWorld.map((host) => answers[hosts.indexOf(host)]?.get(name))
+      if (reports.some((report) => !report || !isDeepStrictEqual(report, reports[0]))) return undefined
+      agreed.push(...(reports[0] ?? []))
+    }
+    return agreed
+  }
+
+  /** Resolves with the tallies of each partition for which the host can speak. */
+  private async askHost(host: string, mark: SaveMark): Promise<Map<string, NetChange[]> | undefined> {
+    const all: NetChange[] = []
+    let covered: readonly string[] | undefined
+    for (let hasMore = true; hasMore; ) {
+      const answer = await this.send(host, { step: 'tallies', mark, offset: all.length })
+      if (answer?.status !== 'done' || !answer.talliedIn) return undefined
+      // The pages would not fit together if a world had come or gone between them.
+      if (covered && !isDeepStrictEqual(covered, answer.talliedIn)) return undefined
+      all.push(...answer.corrections)
+      covered = answer.talliedIn
+      hasMore = answer.hasMore
+    }
+    return new Map(
+      covered!.map((name) => [name, all.filter(({ world }) => world === worldOfPartition(name))]),
+    )
+  }
+}
+
+/** A fence changes the text of a mark, but not what has followed it. */
+function keyOf(mark: SaveMark): string {
+  return `${mark.kind === 'remote' ? mark.position : ''} ${mark.checkpoint.text}`
+}
+
+function talliedSince(
+  partition: Partition,
+  mark: SaveMark,
+  isWanted: (namespace: string) => boolean,
+): NetChange[] {
+  const { scope, text } = mark.checkpoint
+  const wanted = tagOf(text)
+  const position = mark.kind === 'remote' ? mark.position : 0
+  const world = worldOfPartition(partition.name)
+  const changes: NetChange[] = []
+  for (const { tally } of talliesIn(partition, isWanted))
+    for (const { gain, operation, tag } of tally?.sums ?? []) {
+      if (tag !== wanted || (operation !== 0 && operation < position)) continue
+      const { by, item, storage } = tally!
+      changes.push({
+        amount: BigInt(gain),
+        by: by === true ? scope : (by ?? undefined),
+        item,
+        storage,
+        world,
+      })
+    }
+  return changes
+}
