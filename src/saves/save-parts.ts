@@ -16,6 +16,7 @@ import type { Acceptances } from './handover/acceptances.js'
 import type { FreedIds } from './handover/freed-ids.js'
 import type { OutdatedSaves } from './handover/outdated-saves.js'
 import type { OwnerWatch } from './handover/owner-watch.js'
+import type { SaveNumbers } from './handover/save-numbers.js'
 import type { RemoteGames } from './remote/remote-games.js'
 import type { KnownStores } from './stores/known-stores.js'
 import type { StoreAdmission } from './stores/store-admission.js'
@@ -52,6 +53,7 @@ export interface SaveParts extends CheckpointParts {
   readonly stores: KnownStores
   readonly admission: StoreAdmission
   readonly outdated: OutdatedSaves
+  readonly numbers: SaveNumbers
   readonly owners: OwnerWatch
   readonly games: RemoteGames
   readonly pendingLogouts: PendingLogouts

@@ -41,6 +41,7 @@ const MERGED_KINDS: ReadonlySet<number> = new Set([
   CellKind.provisional,
   CellKind.operation,
   CellKind.tally,
+  CellKind.saveNumber,
 ])
 
 /** The kinds that are written once and removed when they expire. */

@@ -77,6 +77,9 @@ export const saveOperations = {
           'The marks that the save carries.',
         ),
       ),
+      number: v.exactOptional(
+        described(v.string(), 'The number that is stored with a claimed save, if it has one.'),
+      ),
       claimed: v.exactOptional(
         described(
           v.boolean(),
@@ -129,13 +132,23 @@ export const saveOperations = {
       carried: v.optional(
         described(v.array(v.string()), 'Store each with every save until saves.reconcile has its outcome.'),
       ),
+      number: v.optional(
+        described(
+          v.string(),
+          'Store it with every save of a claimed session. Every server can then tell an older copy.',
+        ),
+      ),
       takenOver: v.optional(v.literal(true)),
       outdated: v.optional(
         described(v.literal(true), 'The accepted save is an older copy, so items may be doubled or lost.'),
       ),
     },
-    run({ carried, closed, mark, position, refuseOutdated: _, scope, ...options }, { node }, request) {
-      const save = mark === undefined ? undefined : { mark, position, closed, carried }
+    run(
+      { carried, closed, mark, number, position, refuseOutdated: _, scope, ...options },
+      { node },
+      request,
+    ) {
+      const save = mark === undefined ? undefined : { mark, position, closed, carried, number }
       const session = node.saves.remote.open(scope, save, { ...options, request })
       if (!session) return { pending: true as const }
       if (!options.ifStranded) node.saves.remote.usedBy(session.mark, request.client!)
@@ -146,6 +159,7 @@ export const saveOperations = {
         corrections: writeCorrections(session.corrections, node),
         reconciliations: session.outcomes?.map((each) => writeReconciliation(each, node)),
         carried: session.carried?.slice(),
+        number: session.number,
         takenOver: session.isTakeOver || undefined,
         outdated: session.isOutdated || undefined,
       }

@@ -11,6 +11,7 @@ import { Acceptances } from '../../saves/handover/acceptances.js'
 import { FreedIds } from '../../saves/handover/freed-ids.js'
 import { OutdatedSaves } from '../../saves/handover/outdated-saves.js'
 import { OwnerWatch } from '../../saves/handover/owner-watch.js'
+import { SaveNumbers } from '../../saves/handover/save-numbers.js'
 import { RemoteGames } from '../../saves/remote/remote-games.js'
 import type { SaveParts } from '../../saves/save-parts.js'
 import { Saves } from '../../saves/saves.js'
@@ -126,6 +127,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     acceptances,
     ...storeParts(core),
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
+    numbers: new SaveNumbers({ ...parts, logger: config.logger }),
     owners: new OwnerWatch({
       clock,
       // The failure detector allows for a stall of this server, which the time since a heartbeat includes.

@@ -19,6 +19,8 @@ export interface RemoteSave {
   readonly closed?: boolean | undefined
   /** The marks of sessions that were taken over, each with its position in it. */
   readonly carried?: readonly string[] | undefined
+  /** As `printSaveNumber` has made it. */
+  readonly number?: string | undefined
 }
 
 /** A save that the game made with `checkpoints.begin`, before it used sessions. */

@@ -29,8 +29,8 @@ interface ReplacedSave {
 
 /**
  * Detects an older copy of a closed save by its *mark*, the string that identifies each save. A closed save is loaded
- * without asking any server, so this one knows only of its own later sessions, and of the marks that others have
- * reported as replaced. Only its own saves and sessions are in its journal, so a restart forgets the rest.
+ * without asking any server. This one knows of its own later sessions, of the marks that others have reported as replaced, and of those
+ * that `SaveNumbers` has shown to be behind.
  */
 export class OutdatedSaves {
   private readonly replacedSaves = new Map<string, ReplacedSave>()

@@ -37,7 +37,14 @@ import {
 } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { wrapState } from '../core/save-envelope.js'
-import { isClaimable, makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
+import {
+  isClaimable,
+  makeSaveMark,
+  parseSaveMark,
+  type SaveMark,
+  SESSION_ID_BYTES,
+} from '../core/save-mark.js'
+import { isBehind, parseSaveNumber, printSaveNumber, type SaveNumber } from '../core/save-number.js'
 import { nextState, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
@@ -93,6 +100,8 @@ export interface RemoteSession {
   readonly carried?: readonly string[]
   readonly isTakeOver?: boolean
   readonly isOutdated?: boolean
+  /** What every save of the session carries, if its store compares revisions. */
+  readonly number?: string
 }
 
 interface FailingSession {
@@ -152,6 +161,8 @@ export class RemoteSessions {
    * removed with the session's first mark.
    */
   private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
+  /** The number of each opening session, which the mesh hears of once a save has it. It goes with the session's first mark. */
+  private readonly numbers = new WeakMap<Mark, SaveNumber>()
   private readonly carried: RemoteCarriedMarks
   private readonly recalls: RemoteRecalls
   /** Caches the latest parsed mark, because most operations name the same session as the one before. */
@@ -296,7 +307,12 @@ export class RemoteSessions {
     this.parts.admission.admit(key, [REMOTE_STORE])
     // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
     if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)
-    const { outdated } = this.parts
+    const { numbers, outdated } = this.parts
+    const number =
+      options.claimed && save?.number !== undefined ? parseSaveNumber(key, save.number) : undefined
+    // Only the first request is checked, because a later login may take the save from one that waits.
+    if (mark && mark.kind !== 'manual' && !this.pendingOpens.has(key) && isBehind(number, numbers.of(key)))
+      outdated.replaced(mark)
     const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
     const facts: OpenRequestFacts = {
       ...options,
@@ -306,10 +322,20 @@ export class RemoteSessions {
       isOutdated,
       equivalent: isOutdated ? outdated.equivalentOf(mark) : undefined,
     }
-    const session = this.performOpen(key, facts, carried, options)
+    const opened = this.performOpen(key, facts, carried, options)
+    const session =
+      opened && options.claimed ? this.numbered(key, opened, isOutdated ? undefined : number) : opened
     if (!session || !isOutdated) return session
     outdated.loaded(mark)
     return { ...session, isOutdated }
+  }
+
+  private numbered(scope: string, session: RemoteSession, before: SaveNumber | undefined): RemoteSession {
+    const { host, log } = this.parts
+    const line = before?.line ?? Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
+    const number = { line, number: (before?.number ?? 0) + 1 }
+    this.numbers.set(log.remoteMark(scope)!, number)
+    return { ...session, number: printSaveNumber(number) }
   }
 
   /**
@@ -328,6 +354,8 @@ export class RemoteSessions {
         `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
       )
     const replaced = this.replaced.get(mark)
+    const number = this.numbers.get(mark)
+    if (number) this.parts.numbers.record(checkpoint.scope, number)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])

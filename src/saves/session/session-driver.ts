@@ -232,6 +232,8 @@ export class SessionDriver
     await this.queue.write()
     this.step('saved')
     if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
+    // Servers that each have saves of their own may have begun with copies of one.
+    if (options.onlyMeshStore) parts.numbers.record(key, this.snapshots.notes.number!)
     parts.log.fence.lift(key, this)
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)

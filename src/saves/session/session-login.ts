@@ -20,6 +20,7 @@ import {
   unwrapState,
 } from '../core/save-envelope.js'
 import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
+import { isBehind, numberOfOpenings } from '../core/save-number.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import { requireFirstSpelling } from '../core/spellings.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
@@ -106,7 +107,11 @@ export class SessionLogin {
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
       const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
+        // A number that arrives during the read may be that of a save which was stored after it.
+        const recorded = options.onlyMeshStore ? parts.numbers.of(key) : []
         const loaded = await loader.load()
+        if (loaded.mark && isBehind(numberOfOpenings(openingsOf(loaded.state)), recorded))
+          parts.outdated.replaced(loaded.mark)
         // The save is probably in another store. A first one here would free the moves that it lacks.
         if (options.isLent && !loaded.mark)
           throw new NotFoundError(
@@ -217,7 +222,7 @@ export class SessionLogin {
     debts.push(...correctionsOf(loaded.returned))
     this.session.writer.handle({ kind: 'loaded', mark: loaded.mark })
     this.session.inherited.adopt(loaded)
-    this.session.snapshots.notes?.loaded(loaded)
+    this.session.snapshots.notes.loaded(loaded)
     const version = gameVersionOf(loaded.state)
     if (this.options.isOpaque) this.session.snapshots.version = version
     return { state, debts, version }

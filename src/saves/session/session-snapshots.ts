@@ -79,8 +79,7 @@ export function leftOpen(last: Snapshot): Snapshot {
 
 /** Takes the snapshots of one session, gives them their marks, and compares the live state with the stored one. */
 export class SessionSnapshots {
-  /** Undefined unless the save is a player's. */
-  readonly notes: SupportNotes | undefined
+  readonly notes: SupportNotes
   /** The latest save that is known to be stored. */
   stored: MarkedSave | undefined
   /** The last `MAX_UNCONFIRMED` saves that have followed it, any of which may be the stored one by now. */
@@ -102,14 +101,14 @@ export class SessionSnapshots {
     private readonly options: CheckedSaveOptions,
   ) {
     this.version = options.version
-    this.notes =
-      'player' in session.scope ? new SupportNotes(parts, session.id, options.identityComponent) : undefined
+    const player = 'player' in session.scope ? { identityComponent: options.identityComponent } : undefined
+    this.notes = new SupportNotes(parts, session.id, player)
   }
 
   /** Returns the recorder of the session's deals for the ledger, or undefined unless this is a player. */
   countDeals(): PlayerDeals | undefined {
     const { notes, parts, session } = this
-    if (!notes || !parts.recorder) return undefined
+    if (!('player' in session.scope) || !parts.recorder) return undefined
     this.deals ??= new PlayerDeals(parts, parts.recorder.deals, {
       key: session.key,
       inventory: session.inventory,
@@ -127,7 +126,7 @@ export class SessionSnapshots {
     inventory.settle()
     // A provisional withdrawal may still be compensated, and then the next server has to hear of it.
     const isSettled = unfinishedWithdrawals(key).length === 0
-    if (isLast && isSettled) this.notes?.ended()
+    if (isLast && isSettled) this.notes.ended()
     const { json, state } = this.serialise()
     this.savedJson = undefined
     const stock = this.requireInventoryIn(state, inventory)
@@ -315,7 +314,7 @@ export class SessionSnapshots {
       state,
       debts,
       { mayBeTakenOver, carried: this.session.inherited.carried },
-      this.notes?.currentFacts(),
+      this.notes.currentFacts(),
       version,
     )
   }

@@ -7,6 +7,7 @@ import {
   withLogout,
 } from '../core/openings.js'
 import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelope.js'
+import { numberOfOpenings, type SaveNumber } from '../core/save-number.js'
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
 
@@ -15,7 +16,7 @@ const MAX_DRIFT_MS = 250
 
 /**
  * Maintains the fields of a player's save that an operator's restore needs: which servers have opened it, and since
- * when the ledger has all its deals.
+ * when the ledger has all its deals. The save of a world has only its latest opening, for the sake of its number.
  */
 export class SupportNotes {
   private facts: SupportFacts = {}
@@ -31,8 +32,12 @@ export class SupportNotes {
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'outdated' | 'recorder' | 'replica' | 'serverId'>,
     private readonly session: string,
-    private readonly identityComponent: string | undefined,
+    private readonly player: { readonly identityComponent: string | undefined } | undefined,
   ) {}
+
+  get number(): SaveNumber | undefined {
+    return numberOfOpenings(this.openings)
+  }
 
   /** Returns the fields for a snapshot that is taken now. */
   currentFacts(): SupportFacts {
@@ -51,7 +56,7 @@ export class SupportNotes {
     this.latestMs = earliestLogoutMs(before, login)
     const openings = withLogin(before, login)
     const inherited = openings.id === before?.id ? dealsSinceOf(state) : undefined
-    this.dealsSince = recorder && (inherited ?? openings.entries.at(-1)!.number)
+    this.dealsSince = this.player && recorder && (inherited ?? openings.entries.at(-1)!.number)
     this.note(openings)
   }
 
@@ -94,12 +99,13 @@ export class SupportNotes {
 
   /** Rebuilds `facts`. `openedBy` comes last, so that a store can leave it out when it compares two saves. */
   private note(openings: Openings): void {
-    const { dealsSince, identityComponent } = this
+    const { dealsSince, player } = this
+    const identityComponent = player?.identityComponent
     this.openings = openings
     this.facts = {
       ...(identityComponent && { identityComponent }),
       ...(dealsSince !== undefined && { dealsSince }),
-      openedBy: printOpenings(openings),
+      openedBy: printOpenings(player ? openings : { ...openings, entries: openings.entries.slice(-1) }),
     }
   }
 }

@@ -42,6 +42,8 @@ export const CellKind = {
   foldedEvent: 15,
   /** What a container has moved since its save: see tally-cells.ts. Namespace = a hash of the replica, key = a slot. */
   tally: 16,
+  /** The latest session of a save on this replica: see save-numbers.ts. Namespace '', key = a hash of the scope. */
+  saveNumber: 17,
 } as const
 
 /** Highest kind number accepted; kinds unknown to this version are kept and passed on, never dropped. */

@@ -21,6 +21,7 @@ const KINDS_OF_MOVES: ReadonlySet<number> = new Set([
   CellKind.counter,
   CellKind.operation,
   CellKind.tally,
+  CellKind.saveNumber,
   CellKind.clock,
   CellKind.held,
 ])

@@ -63,6 +63,8 @@ public final class InventorySession implements AutoCloseable {
     private final AtomicReference<SessionPhase> phase = new AtomicReference<>(SessionPhase.OPENING);
     /** Null until the node has opened the session. The stored stamp is left alone until then. */
     private String mark;
+    /** See {@link Stamp}. */
+    private String number;
     private long position;
     private List<String> carried = List.of();
     private boolean wasTakenOver;
@@ -569,6 +571,7 @@ public final class InventorySession implements AutoCloseable {
         Reconciliation.sumsOf(result.get("corrections")).forEach(account::owe);
         Json.objects(result.getOrDefault("reconciliations", List.of())).forEach(saver::reconciled);
         mark = (String) result.get("mark");
+        number = (String) result.get("number");
         position = (Long) result.get("position");
         carried = Json.strings(result.getOrDefault("carried", List.of()));
         wasTakenOver = result.containsKey("takenOver") || saver.hasOustedGame();
@@ -627,7 +630,7 @@ public final class InventorySession implements AutoCloseable {
     /** A stamp that was not kept leaves the previous one, which is right only while nothing more happens. */
     private void keep(boolean isClosed) {
         try {
-            saver.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp(), carried, null));
+            saver.keep(new Stamp(mark, position, isClosed, account.isChanging(), account.forStamp(), carried, number));
             keptBookings = bookings;
         } catch (RuntimeException | Error failure) {
             fail(failure);

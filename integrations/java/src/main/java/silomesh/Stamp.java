@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  * @param carried the marks of sessions that were taken over, and that their servers have yet to reconcile
  * @param holder the client that has the save open and closes it on request, or null; earlier clients ignore it
  * @param replaced in a store, the last mark that the save has had of each other server, newest first; earlier clients drop them
+ * @param number in a store, the node's count of the save's sessions, by which every server tells an older copy; or null
  */
 record Stamp(
         String mark,
@@ -26,15 +27,16 @@ record Stamp(
         Map<Item, Long> account,
         List<String> carried,
         Map<String, Object> holder,
-        List<String> replaced) {
+        List<String> replaced,
+        String number) {
     private static final long VERSION = 1;
     /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
     private static final long CARRYING_VERSION = 2;
     private static final int MOST_REPLACED = 8;
 
     Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried,
-            Map<String, Object> holder) {
-        this(mark, position, isClosed, isTorn, account, carried, holder, List.of());
+            String number) {
+        this(mark, position, isClosed, isTorn, account, carried, null, List.of(), number);
     }
 
     static Stamp parse(byte[] bytes) {
@@ -85,7 +87,7 @@ record Stamp(
                 .filter(each -> !serverOf(each).equals(serverOf(mark)))
                 .limit(MOST_REPLACED)
                 .toList();
-        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, earlier);
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, earlier, number);
     }
 
     /** The fields by which {@code saves.open} knows this save. */
@@ -95,11 +97,12 @@ record Stamp(
                 "mark", mark,
                 "position", position,
                 "closed", isClosed,
+                "number", number,
                 "carried", carried.isEmpty() ? null : carried);
     }
 
     Stamp heldBy(Map<String, Object> client) {
-        return new Stamp(mark, position, isClosed, isTorn, account, carried, client, replaced);
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, client, replaced, number);
     }
 
     byte[] bytes() {
@@ -118,6 +121,7 @@ record Stamp(
                 "torn", isTorn ? true : null,
                 "carried", carried.isEmpty() ? null : carried,
                 "holder", holder,
+                "number", number,
                 "replaced", replaced.isEmpty() ? null : replaced,
                 "account", entries.isEmpty() ? null : entries));
     }
@@ -143,6 +147,7 @@ record Stamp(
         long position = (long) fields.get("position");
         Map<String, Object> holder = Json.object(fields.get("holder"));
         List<String> replaced = Json.strings(fields.getOrDefault("replaced", List.of()));
-        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder, replaced);
+        String number = (String) fields.get("number");
+        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder, replaced, number);
     }
 }

@@ -216,7 +216,8 @@ final class StoreReconciler implements Runnable {
         Reconciliation.sumsOf(opened.get("corrections")).forEach((item, amount) -> Stamp.book(account, item, amount));
         List<String> carried = Json.strings(opened.getOrDefault("carried", List.of()));
         Stamp closed = new Stamp(
-                (String) opened.get("mark"), (Long) opened.get("position"), true, loaded.isTorn(), account, carried, null);
+                (String) opened.get("mark"), (Long) opened.get("position"), true, loaded.isTorn(), account, carried,
+                (String) opened.get("number"));
 
         StoredRevision revision = new StoredRevision(place);
         revision.claimed(claimed);

@@ -1,0 +1,34 @@
+import { SaveDamagedError } from '../../base/model/errors.js'
+import type { Openings } from './openings.js'
+
+/** How long the mesh keeps the number of a save after its last login, and an operator's acceptance of an older copy. */
+export const NUMBER_KEPT_MS = 30 * 24 * 60 * 60 * 1000
+const TEXT = /^([0-9a-f]{12}):([1-9]\d{0,14})$/
+
+/** Says which session of a save has written it. */
+export interface SaveNumber {
+  /** Numbers of different lines say nothing about each other. */
+  readonly line: string
+  readonly number: number
+}
+
+export function numberOfOpenings(openings: Openings | undefined): SaveNumber | undefined {
+  return openings && { line: openings.id, number: openings.entries.at(-1)!.number }
+}
+
+/** Whether a later session of the same line has stored a save. One without a number never is behind. */
+export function isBehind(own: SaveNumber | undefined, recorded: readonly SaveNumber[]): boolean {
+  return own !== undefined && recorded.some(({ line, number }) => line === own.line && number > own.number)
+}
+
+/** The form in which a game in another process stores the number. */
+export function printSaveNumber({ line, number }: SaveNumber): string {
+  return `${line}:${number}`
+}
+
+/** @throws SaveDamagedError */
+export function parseSaveNumber(scope: string, text: string): SaveNumber {
+  const [, line, number] = TEXT.exec(text) ?? []
+  if (line === undefined) throw new SaveDamagedError(scope, 'its number is truncated or altered')
+  return { line, number: Number(number) }
+}

@@ -1,0 +1,59 @@
+/**
+ * Tells every server how many sessions each save has had, so that any of them can tell an older copy (invariant U20). A save's *number* counts the
+ * sessions of one *line*, which begins with the first of them, and again whenever an older copy has been accepted.
+ *
+ *     cell: key = a hash of the scope, value = [expiry, line, number]
+ */
+
+import { contentHash } from '../../base/util/content-hash.js'
+import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
+import { CellKind } from '../../state/model/cell.js'
+import { NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
+import type { SaveParts } from '../save-parts.js'
+
+/** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
+const MAX_NUMBERED_SAVES = 500_000
+
+export class SaveNumbers {
+  private hasWarned = false
+
+  constructor(private readonly parts: Pick<SaveParts, 'host' | 'logger' | 'partition' | 'runningTime'>) {}
+
+  /** Call it only once a save with this number is stored. A number that is never recorded makes nothing look outdated. */
+  record(scope: string, { line, number }: SaveNumber): void {
+    const { host, logger, partition, runningTime } = this.parts
+    if (!host.isWritable) return
+    const shared = partition(SHARED_PARTITION)!
+    const namespace = shared.table.namespace(CellKind.saveNumber, '')
+    const key = keyOf(scope)
+    if (namespace.entries.size >= MAX_NUMBERED_SAVES && !namespace.entries.has(key)) {
+      if (!this.hasWarned)
+        logger.warn(
+          {},
+          `the mesh has the numbers of ${MAX_NUMBERED_SAVES} saves, so an older copy of a further one may go unnoticed`,
+        )
+      this.hasWarned = true
+      return
+    }
+    const expiresAtMs = Math.ceil(runningTime.nowMs()) + NUMBER_KEPT_MS
+    shared.own.setObject(shared.table.entry(namespace, key), [expiresAtMs, line, number])
+    host.groupOf(shared)
+  }
+
+  /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */
+  of(scope: string): SaveNumber[] {
+    const { own, table } = this.parts.partition(SHARED_PARTITION)!
+    const entry = table.findNamespace(CellKind.saveNumber, '')?.entries.get(keyOf(scope))
+    if (entry === undefined) return []
+    const values = [
+      own.pendingObject(entry),
+      ...[...table.cellsOf(entry)].map((row) => table.objectValue(row)),
+    ]
+    return values.flatMap((value) => (value ? { line: value[1] as string, number: value[2] as number } : []))
+  }
+}
+
+/** The cell outlasts an erased player, so it must not name one. */
+function keyOf(scope: string): string {
+  return Buffer.from(contentHash(scope), 'hex').toString('base64url', 0, 9)
+}
