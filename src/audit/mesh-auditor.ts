@@ -122,6 +122,7 @@ export class MeshAuditor {
         partitions: durableState.partitions.byName,
         durable: (partition, replica) =>
           options.gossip.replicator.acknowledgements.get(options.serverId, partition, replica),
+        isMember: (server) => !options.view.hasDeparted(server),
         copies: async () => (options.keeper ? durableState.ledger?.copies() : undefined),
       }),
       linkTo: (server) => this.linkTo(server),

@@ -22,6 +22,7 @@ export interface LineKeeperOptions {
   readonly partitions: ReadonlyMap<string, Partition>
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
+  readonly isMember: (server: string) => boolean
   /** Undefined unless this server is a keeper with a ledger. */
   readonly copies: () => Promise<CopyStore | undefined>
 }
@@ -35,8 +36,13 @@ export class LineKeeper {
     const store = await this.options.copies()
     if (!store) return undefined
     if (batch && isOwnBatch(server, batch)) await this.store(store, batch)
+    await store.restate(this.options.isMember)
     const own = [...store.spans()].filter(([run]) => serverOfRun(run) === server)
-    return own.slice(-RUNS_ANSWERED).map(([, spans]) => heldRunOf(spans))
+    // A server forgets its starts without lines, and a restored one has only old runs. It would send a run that is left out for ever.
+    const needed = [store.latestRunOf(server), batch?.span.run.id]
+    return own
+      .filter(([run], at) => at >= own.length - RUNS_ANSWERED || needed.includes(run))
+      .map(([, spans]) => heldRunOf(spans))
   }
 
   /** A partition that this keeper does not host needs nothing, since its lines are left out. */

@@ -23,6 +23,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'SegmentDigest.': 'the ledger removes its oldest files, but not within a run',
   'CopyStore.byFile': "a keeper's copies outlive their servers, and go with its oldest files",
   'CopyStore.joined': 'the same spans, joined',
+  'CopyStore.latest': 'one of those spans for each server',
   'HashSlots.shards': 'a fixed number for each partition',
 }
 

@@ -1,5 +1,5 @@
 import { inSlices, type Pacing } from '../../base/util/slices.js'
-import { addSpan, type CopiedSpan, isWithin } from './core/spans.js'
+import { addSpan, type CopiedSpan, isWithin, serverOfRun } from './core/spans.js'
 import type { LedgerFilter, StoredEntry } from './entry.js'
 import {
   areIntact,
@@ -57,6 +57,8 @@ export class CopyStore {
    * Each set is removed with its file.
    */
   private readonly orphans = new Map<number, Set<string>>()
+  /** By server, its latest run with lines, and the last file that tells of it. `restate` renews or drops a row whose file is removed. */
+  private readonly latest = new Map<string, { readonly file: number; readonly span: CopiedSpan }>()
   private lastPosition = 0
   /** Settles, and never rejects, when the changes that were begun so far are over. */
   private tail: Promise<unknown> = Promise.resolve()
@@ -72,9 +74,11 @@ export class CopyStore {
     const share = Math.ceil(options.maxBytes / FILES_IN_LARGE_LIMIT)
     const maxSegmentBytes = Math.min(LARGEST_FILE_BYTES, Math.max(MAX_SEGMENT_BYTES, share))
     const series = new SeriesWriter({ ...options, maxSegmentBytes }, COPY_SERIES, found, options.runningMs)
-    await series.removeOld()
     const store = new CopyStore(options, series)
+    // The files that are due for removal are read too, for the sake of `restate`.
     for (const segment of series.segments) segment.bytes = await store.readSpans(segment.number)
+    await series.removeOld()
+    store.forgetRemoved()
     return store
   }
 
@@ -85,6 +89,27 @@ export class CopyStore {
     for (const byRun of this.byFile.values())
       for (const span of [...byRun.values()].flat()) addSpan(this.joined, span)
     return this.joined
+  }
+
+  /** The latest run of a server of which lines have arrived. */
+  latestRunOf(server: string): string | undefined {
+    return this.latest.get(server)?.span.run.id
+  }
+
+  /**
+   * Writes a span without lines for each member whose last lines have been removed. It says how far the copy has reached, or
+   * that member would take this keeper for a new one, and send its past again. A crash before this write costs one such repeat.
+   * @throws DiskError
+   */
+  async restate(isMember: (server: string) => boolean): Promise<void> {
+    const removed = () => [...this.latest].filter(([, { file }]) => !this.byFile.has(file))
+    if (removed().length === 0) return
+    await this.inTurn(async () => {
+      for (const [server, { span }] of removed()) {
+        if (isMember(server)) await this.write(endOf(span), [])
+        else this.latest.delete(server)
+      }
+    })
   }
 
   /** The wall time before which copies may have been removed, or undefined if none has. A run that is gone leaves no span. */
@@ -112,7 +137,10 @@ export class CopyStore {
    */
   append(span: CopiedSpan, entries: readonly StoredEntry[], isDue: () => boolean): Promise<void> {
     return this.inTurn(async () => {
-      if (isDue()) await this.write(span, entries)
+      if (!isDue()) return
+      await this.write(span, entries)
+      if (this.series.isFull || this.series.hasExpired)
+        await this.series.rotate().finally(() => this.forgetRemoved())
     })
   }
 
@@ -160,12 +188,6 @@ export class CopyStore {
     const described = encodeSpan(span, this.options.clock.wallMs())
     await series.write(Buffer.concat([lines, described]), span.end !== undefined, placed)
     this.note(series.segments.at(-1)!.number, span)
-    if (!series.isFull && !series.hasExpired) return
-    try {
-      await series.rotate()
-    } finally {
-      this.forgetRemoved()
-    }
   }
 
   private forgetRemoved(): void {
@@ -184,6 +206,8 @@ export class CopyStore {
     this.byFile.set(number, byRun)
     addSpan(byRun, span)
     if (this.joined) addSpan(this.joined, span)
+    if (span.upTo > 0)
+      this.latest.set(serverOfRun(span.run.id), { file: number, span: byRun.get(span.run.id)!.at(-1)! })
   }
 
   /** Returns the length of the file without a batch that a crash has cut off, whose lines will be sent again. */
@@ -225,6 +249,12 @@ export class CopyStore {
       this.orphans.set(number, (this.orphans.get(number) ?? new Set<string>()).add(keyOf(entry)))
     }
   }
+}
+
+/** The span that is left without the lines. Searches count all up to its `sinceMs` as missing. */
+function endOf(span: CopiedSpan): CopiedSpan {
+  const sinceMs = Math.max(span.sinceMs, span.untilMs)
+  return { ...span, after: span.upTo, sinceMs, lacksMachines: false, lacksWorlds: [] }
 }
 
 function keyOf({ origin }: StoredEntry): string {

@@ -7,7 +7,7 @@ import { SHARED_PARTITION } from '../../../src/durable/commit/partitions.js'
 import { historyOf, overlaps } from '../../../src/history/core/server-history.js'
 import { LineKeeper } from '../../../src/history/line-keeper.js'
 import { LineSender, PASSED_BYTES_A_SECOND } from '../../../src/history/line-sender.js'
-import type { MeshLedgerEntry } from '../../../src/index.js'
+import type { MeshLedgerEntry, MeshNode } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { DIAMOND, historyMesh, linesOf, MEMORY_ONLY, STEVE } from '../history-mesh.js'
 
@@ -318,3 +318,47 @@ t.test('a batch without lines does not hide that the keeper has removed those be
   const { missing } = historyOf({ own: undefined, departure: undefined, copies: new Map([['a', closing]]) })
   t.ok(missing.some((period) => overlaps(period, { sinceMs: timeMs, untilMs: timeMs + 1 }) && period.untilMs))
 })
+
+for (const restarts of ['nobody', 'the keeper', 'the quiet server'])
+  t.test(
+    `a quiet server does not send again what the keeper has removed, if ${restarts} restarts`,
+    async (t) => {
+      const small = { ledger: { maxCopiedBytes: 65_536 } }
+      const { a, mesh, retired, search, start, zone } = await historyMesh(t, ['a'], small)
+      let [keeper, quiet] = [a, await zone('quiet')]
+      const busy = await zone('busy')
+      const deposit = async (node: MeshNode, moves: number, amount: number) => {
+        for (let made = 1; made <= moves; made++) {
+          node.storage('vault').deposit(DIAMOND, amount, STEVE)
+          if (made % 50 === 0) await mesh.pass(600)
+        }
+        await mesh.pass(2_000)
+      }
+      const copies = async () => (await mesh.passUntil(coreOf(keeper).durableState.ledger!.copies()))!
+      await deposit(quiet, 50, 1)
+      for (let round = 0; round < 2; round++) await deposit(busy, 300, 2)
+      if (restarts === 'the keeper') {
+        mesh.crash('a')
+        keeper = await start('a')
+        await mesh.pass(15_000)
+      }
+      // The keeper answers for 16 runs, and the server does not remember those without lines.
+      for (let starts = 0; restarts === 'the quiet server' && starts < 18; starts++) {
+        await mesh.passUntil(quiet.stop())
+        quiet = await zone('quiet')
+      }
+      await deposit(quiet, 1, 3)
+      await mesh.passUntil(quiet.stop({ depart: true }))
+      await retired()
+      const found = await search({ limit: 1_000 })
+      t.same(
+        linesOf(found).filter((line) => line.startsWith('quiet')),
+        ['quiet 3'],
+      )
+      const { missing = [] } = found.servers.find(({ serverId }) => serverId === 'quiet')!
+      t.ok(missing.length > 0, 'the removed lines are named as missing')
+      t.type((await copies()).latestRunOf('quiet'), 'string')
+      await deposit(busy, 300, 2)
+      t.equal((await copies()).latestRunOf('quiet'), undefined, 'a server that has left is forgotten')
+    },
+  )
