@@ -230,6 +230,7 @@ const HISTORIES = [
   'node/membership/disposable',
   'node/membership/forgetting',
   'node/membership/lapsed-reports',
+  'node/membership/large-retirements',
   'node/membership/many-retirements',
   'node/membership/other-identity',
   'node/membership/retire',

@@ -249,6 +249,7 @@ export class Server {
       partitions,
       records,
       store,
+      view,
       serverId: this.name,
       environment: { clock, scheduler: this.timers.retirements },
       mesh: () => view.seen(this.replica, { voters: VOTERS, isLoading: this.isLoading }),

@@ -9,6 +9,7 @@
  *     group/restore-terms   whom the mesh admits since the last of those: see mesh/link/restores.ts
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
+ *     retired-bytes/<key>/<hash>/<number>   a part of such an entry, or of a report: see mesh/membership/retirement-parts.ts
  *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
  *     retired-reported/<server>   put with each such report, so that one comparison covers all of them; has no value
  *     retired-standing/<member>   the run of a member that uses standing reports, and its report while it is stopped
@@ -26,6 +27,8 @@ export const GROUP_RESTORED_KEY = `${GROUP_PREFIX}restored`
 export const RESTORE_TERMS_KEY = `${GROUP_PREFIX}restore-terms`
 export const RETIREMENTS_KEY = 'retired'
 export const RETIREMENT_PREFIX = `${RETIREMENTS_KEY}/`
+/** It sorts before the records, so a copy that goes by the order of the keys has the parts first. */
+export const RECORD_PART_PREFIX = 'retired-bytes/'
 export const HOLDING_PREFIX = 'retired-held/'
 export const REPORTED_PREFIX = 'retired-reported/'
 export const STANDING_KEY = 'retired-standing'

@@ -20,6 +20,8 @@ export interface Plan {
   readonly turn?: Turn
 }
 
+type Writing = Pick<StrongStore, 'barrier' | 'transact'>
+
 export interface Committed {
   /** The revision at which the change was committed. */
   readonly revision: number
@@ -34,7 +36,7 @@ export interface Committed {
  * @throws what `prepare` throws; ConflictError if others were faster until the time was up; everything that StrongStore throws
  */
 async function attempt(
-  { store, clock }: { readonly store: StrongStore; readonly clock: Clock },
+  { store, clock }: { readonly store: Writing; readonly clock: Clock },
   options: StrongOptions,
   prepare: () => Plan | undefined,
 ): Promise<Committed | undefined> {
@@ -90,7 +92,7 @@ async function attempt(
 
 /** Calls `attempt` and adds `what` to an OutcomeUnknownError, so that the caller learns a new entity's id. */
 export async function change(
-  { store, environment }: { readonly store: StrongStore; readonly environment: Pick<Environment, 'clock'> },
+  { store, environment }: { readonly store: Writing; readonly environment: Pick<Environment, 'clock'> },
   what: string,
   { timeoutMs, signal }: StrongOptions,
   prepare: () => Plan | undefined,

@@ -1,9 +1,9 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import { change } from '../../consensus/registry/attempts.js'
 import type { GoneServers } from '../../state/model/gone-servers.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planRetirement, type RetireParts } from './retire.js'
+import { changeRecords } from './retirement-parts.js'
 
 export interface DepartedNamesOptions extends RetireParts {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
@@ -73,7 +73,7 @@ export class DepartedNames {
       due
         .slice(0, MAX_RETIRED_AT_ONCE)
         .flatMap(([server, { replica }]) => (view.lastReplicaOf(server) === replica ? [server] : []))
-    change(this.options, 'retirement', {}, () => planRetirement(this.options, stillGone())).catch(
+    changeRecords(this.options, 'retirement', {}, () => planRetirement(this.options, stillGone())).catch(
       (error: unknown) =>
         logger.warn({ error }, 'departed servers were not retired; this server tries again'),
     )

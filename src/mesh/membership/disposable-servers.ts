@@ -4,11 +4,11 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
 import type { StrongStatus } from '../../consensus/group/strong-status.js'
-import { change } from '../../consensus/registry/attempts.js'
 import type { GoneServers } from '../../state/model/gone-servers.js'
 import { Silences } from './core/silences.js'
 import type { MemberDirectory } from './members.js'
 import { MAX_RETIRED_AT_ONCE, planFences, type RetireParts } from './retire.js'
+import { changeRecords } from './retirement-parts.js'
 
 export interface DisposableServersOptions extends RetireParts {
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
@@ -77,7 +77,7 @@ export class DisposableServers {
     let fenced: ReplicaId[] = []
     this.isRetiring = true
     try {
-      const written = await change(this.options, 'retirement', {}, () => {
+      const written = await changeRecords(this.options, 'retirement', {}, () => {
         // A server may be heard again between two attempts.
         const silent = this.silent()
         fenced = replicas.filter((replica) => silent.has(replica))

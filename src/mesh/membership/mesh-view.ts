@@ -12,6 +12,7 @@
 
 import { ConflictError, NotFoundError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { isOlderVersion } from '../../base/util/older-version.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
@@ -263,6 +264,13 @@ export class MeshView {
       worldsOf: (last) => this.directory.worldsUpTo(last).map(partitionOfWorld),
       hasLeft: (server) => this.hasDeparted(server) || this.isObserver(server),
     }
+  }
+
+  /** The members, running or not, whose last start was with a release before that one. */
+  membersBefore(release: string): string[] {
+    return [...this.directory.members()].flatMap(([server, { version }]) =>
+      isOlderVersion(version, release) ? server : [],
+    )
   }
 
   otherServers(): string[] {

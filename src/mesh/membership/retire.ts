@@ -3,11 +3,12 @@ import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { restOf, type StrongOptions, type StrongStore } from '../../consensus/group/strong-store.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
-import { change, type Plan } from '../../consensus/registry/attempts.js'
+import type { Plan } from '../../consensus/registry/attempts.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
 import { decodeRetirement } from './core/retirement.js'
 import { fencedEntry } from './core/retiring.js'
 import type { MeshView } from './mesh-view.js'
+import { changeRecords, readRecord } from './retirement-parts.js'
 import { putEntry, restartReports } from './retirement-records.js'
 
 /** The most servers in one retirement, since a single strong write has to fence them all. */
@@ -36,7 +37,7 @@ export async function retire(
   // commits it.
   const rest = restOf(parts.environment.clock, options)
   await store.barrier(rest())
-  await change(parts, `retirement of ${servers.join(', ')}`, rest(), () => {
+  await changeRecords(parts, `retirement of ${servers.join(', ')}`, rest(), () => {
     for (const server of servers) requireGone(server, serverId, view)
     requireMajority()
     return planRetirement(parts, servers)
@@ -60,7 +61,10 @@ export function planRetirement(
   return planFences(parts, serverId, replicas)
 }
 
-/** Plans the write that fences replicas and frees their names. Returns undefined if retirements cover all of them already. */
+/**
+ * Plans the write that fences replicas and frees their names, for `changeRecords`. Returns undefined if retirements cover all
+ * of them already.
+ */
 export function planFences(
   { store, view }: Pick<RetireParts, 'store' | 'view'>,
   by: string,
@@ -68,8 +72,8 @@ export function planFences(
 ): Plan | undefined {
   const due = replicas.flatMap((last) => {
     const server = serverOfReplica(last)
-    const stored = store.get(RETIREMENT_PREFIX + server)
-    const earlier = stored && decodeRetirement(stored.value)
+    const stored = readRecord(store, RETIREMENT_PREFIX + server)
+    const earlier = stored && decodeRetirement(stored)
     return earlier && last <= earlier.last ? [] : [{ server, last, earlier }]
   })
   if (due.length === 0) return undefined

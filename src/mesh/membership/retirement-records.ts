@@ -23,6 +23,7 @@ import {
   type Retirement,
   type Standing,
 } from './core/retirement.js'
+import { readRecord } from './retirement-parts.js'
 
 /**
  * The decoded entries of the strong store that retirements use. A change costs the decoding of its own keys, however many
@@ -72,9 +73,9 @@ export class RetirementRecords {
 
   /** Entries written by a later version are ignored. */
   private decode<Entry>(key: string, decode: (value: Uint8Array) => Entry): Entry | undefined {
-    const stored = this.store.get(key)
     try {
-      return stored && decode(stored.value)
+      const value = readRecord(this.store, key)
+      return value && decode(value)
     } catch (error) {
       if (!(error instanceof FrameError)) throw error
       this.logger.warn({ key, error }, 'an entry of a retired server cannot be read')
@@ -107,7 +108,7 @@ export function restartReports(
 ): Operation[] {
   const server = serverOfReplica(last)
   const prefix = `${HOLDING_PREFIX}${server}/`
-  const named = store.list(prefix).flatMap(({ key, value }) => [key.slice(prefix.length), ...namesIn(value)])
+  const named = store.list(prefix).flatMap(({ key }) => [key.slice(prefix.length), ...namesIn(store, key)])
   const knows = namesThatFit([...new Set(named)].filter(keeps))
   if (knows.length === 0) return [deleteReports(server)]
   const names = encodeHolding({ replica: last, knows, portions: [], isMarked: true })
@@ -115,9 +116,9 @@ export function restartReports(
 }
 
 /** `RetirementRecords` warns of a report that cannot be read. */
-function namesIn(report: Uint8Array): readonly string[] {
+function namesIn(store: StrongStore, key: string): readonly string[] {
   try {
-    return decodeHolding(report).knows
+    return decodeHolding(readRecord(store, key)!).knows
   } catch (error) {
     if (!(error instanceof FrameError)) throw error
     return []

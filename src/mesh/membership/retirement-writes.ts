@@ -1,16 +1,14 @@
 import { NotRunningError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Clock } from '../../base/ports/environment.js'
-import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { StrongTransaction } from '../../consensus/group/strong-store.js'
+import { type RecordWriter, writeRecords } from './retirement-parts.js'
 
 /** The delay before a retirement whose step has failed takes another. */
 const RETRY_MS = 2_000
 /** A member that returns to hundreds of open retirements leaves the strong store to the game's calls. */
 const MAX_UNDER_WAY = 16
 
-export interface RetirementWritesOptions {
-  readonly store: StrongStore
-  readonly clock: Pick<Clock, 'monotonicMs'>
+export interface RetirementWritesOptions extends RecordWriter {
   readonly logger: Logger
   /** A write has ended, with or without effect. */
   readonly onEnded: () => void
@@ -37,16 +35,16 @@ export class RetirementWrites {
 
   isReady(server: string): boolean {
     const failedAtMs = this.failures.get(server)?.atMs ?? Number.NEGATIVE_INFINITY
-    const isResting = this.options.clock.monotonicMs() - failedAtMs < RETRY_MS
+    const isResting = this.options.environment.clock.monotonicMs() - failedAtMs < RETRY_MS
     return !isResting && !this.underWay.has(server) && this.underWay.size < MAX_UNDER_WAY
   }
 
   /** Resolves to whether the step has taken effect. One that another server has overtaken is no failure. */
   async send(server: string, step: string, transaction: StrongTransaction): Promise<boolean> {
-    const { clock, logger, onEnded, store } = this.options
+    const { environment, logger, onEnded } = this.options
     this.underWay.add(server)
     try {
-      const { succeeded } = await store.transact(transaction)
+      const { succeeded } = await writeRecords(this.options, transaction)
       this.failures.delete(server)
       return succeeded
     } catch (error) {
@@ -54,7 +52,7 @@ export class RetirementWrites {
       const problem = `the step '${step}' has failed: ${error.message}`
       if (problem !== this.problemOf(server) && !(error instanceof NotRunningError))
         logger.warn({ server, step, error }, 'a step of a retirement has failed; this server tries again')
-      this.failures.set(server, { problem, atMs: clock.monotonicMs() })
+      this.failures.set(server, { problem, atMs: environment.clock.monotonicMs() })
       return false
     } finally {
       this.underWay.delete(server)

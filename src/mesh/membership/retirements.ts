@@ -30,6 +30,7 @@ import {
 } from './core/retirement.js'
 import { hasMet, isAlive, Retiring, type SeenMesh, withClaimants } from './core/retiring.js'
 import type { DueFold, Succession } from './retirement-folds.js'
+import type { RecordWriter } from './retirement-parts.js'
 import { type RetirementRecords, writeStanding } from './retirement-records.js'
 import { RetirementSteps } from './retirement-steps.js'
 import { RetirementWrites } from './retirement-writes.js'
@@ -44,6 +45,7 @@ export interface RetirementsOptions {
   /** The highest sequence number of a replica that is durable in this server's journal. */
   readonly durable: (partition: string, replica: ReplicaId) => number
   readonly mesh: () => SeenMesh
+  readonly view: RecordWriter['view']
   /** Whether another member hosts the partition. */
   readonly isHostedElsewhere: (partition: string) => boolean
   /** Whether this replica has never been started before, and so may well be short-lived. */
@@ -114,7 +116,8 @@ export class Retirements implements Succession {
     this.look = new Coalesced(environment.scheduler, () => this.takeSteps())
     this.writes = new RetirementWrites({
       store,
-      clock: environment.clock,
+      environment,
+      view: options.view,
       logger,
       onEnded: () => this.look.ask(),
     })

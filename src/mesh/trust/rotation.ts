@@ -9,9 +9,10 @@ import {
   INVITE_PREFIX,
   ROTATION_KEY,
 } from '../../consensus/kv/group-keys.js'
-import { change, type Plan } from '../../consensus/registry/attempts.js'
+import type { Plan } from '../../consensus/registry/attempts.js'
 import { put } from '../../consensus/registry/values.js'
 import { planRetirement } from '../membership/retire.js'
+import { changeRecords } from '../membership/retirement-parts.js'
 import { encodeRotation, KEY_BYTES, MAX_UNBOUND_KEYS } from './core/entries.js'
 import { isKnownKey, keepsMajority } from './core/rules.js'
 import { fingerprintOf } from './key-ring.js'
@@ -150,7 +151,7 @@ async function commit(
   options: StrongOptions,
   plan: () => Plan,
 ): Promise<void> {
-  await change(parts, what, options, plan)
+  await changeRecords(parts, what, options, plan)
   parts.exchange.refresh()
   await parts.ring.saved
 }

@@ -201,6 +201,7 @@ export function createStructure(options: StructureOptions): Structure {
         isLoading: options.isOnFirstLoad(),
         voters: strong.status()?.raft.configuration.voters.map(serverOfReplica) ?? [],
       }),
+    view,
     isHostedElsewhere: (partition) => view.knownServers(partition).length > 1,
     isFirstRun: options.isFirstRun,
     onGone: () => {

@@ -258,7 +258,7 @@ export const CHECKS = {
     for (const { problem, serverId } of status.retiring) {
       if (problem === undefined) continue
       const remedy =
-        'This server tries again every few seconds. Check that a majority of the voters can be reached.'
+        'This server tries again every few seconds. If that names no remedy, check that a majority of the voters can be reached.'
       yield about(`retiring ${serverId}`, warning(`in the retirement of ${serverId}, ${problem}`, remedy))
     }
   },

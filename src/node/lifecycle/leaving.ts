@@ -10,7 +10,6 @@ import type { Environment } from '../../base/ports/environment.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import type { GroupGuard } from '../../consensus/group/group-guard.js'
 import type { StrongGroup } from '../../consensus/group/strong-group.js'
-import { change } from '../../consensus/registry/attempts.js'
 import type { Registry } from '../../consensus/registry/registry.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -19,6 +18,7 @@ import type { LinkManager } from '../../mesh/link/link-manager.js'
 import { heldRows } from '../../mesh/membership/core/host-entry.js'
 import type { MeshView } from '../../mesh/membership/mesh-view.js'
 import { planFences } from '../../mesh/membership/retire.js'
+import { changeRecords } from '../../mesh/membership/retirement-parts.js'
 import type { NodeConfig } from '../config/config.js'
 import type { HostedWorlds } from '../worlds/hosted-worlds.js'
 import { forgetLeaving, noteLeaving } from './interrupted-leave.js'
@@ -207,8 +207,11 @@ export async function leaveMesh(core: LeavingParts): Promise<string | undefined>
   try {
     if (directory !== undefined) await noteLeaving(environment.disk, directory, replica)
     const limits = { timeoutMs: Math.max(DEPARTURE_QUORUM_MS, restMs()), signal: core.returned.signal }
-    await change(registry.parts, 'departure', limits, () =>
-      planFences({ store: registry.parts.store, view: core.view }, serverId, [replica]),
+    await changeRecords(
+      { store: registry.parts.store, environment, view: core.view },
+      'departure',
+      limits,
+      () => planFences({ store: registry.parts.store, view: core.view }, serverId, [replica]),
     )
     await core.returned.record(replica)
     return undefined

@@ -7,7 +7,7 @@ import {
   expectUint,
 } from '../../../base/codec/expect.js'
 import { decodeTuple } from '../../../base/codec/safe-cbor.js'
-import { MAX_PARTED_BYTES, type WireTuple, type WireValue } from '../../../base/codec/wire-value.js'
+import { MAX_ITEMS, type WireTuple, type WireValue } from '../../../base/codec/wire-value.js'
 import { FrameError } from '../../../base/model/errors.js'
 import { isReplicaId, MAX_SERVER_ID_LENGTH, type ReplicaId } from '../../../base/model/identity.js'
 import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/limits.js'
@@ -108,9 +108,6 @@ export interface Closing {
   readonly incomplete: readonly string[]
 }
 
-/** More than fit into a value of the strong store. */
-const MAX_ROWS = 2_048
-const MAX_PORTIONS = 1_025
 const MAX_KNOWN = 1_024
 const MAX_RUN_LENGTH = MAX_SERVER_ID_LENGTH + 64
 /** The part of a value that the names in a report may take. */
@@ -150,7 +147,7 @@ export function decodeRetirement(value: Uint8Array): Retirement {
     by: expectString(fields[2], MAX_SERVER_ID_LENGTH, 'retirement.by'),
     before: before === '' ? '' : replicaFromWire(before),
     ...(fields[5] !== undefined && { atMs: expectUint(fields[5], 'retirement.at') }),
-    portions: expectArray(fields[4], MAX_PORTIONS, 'retirement.portions').map((portion) => {
+    portions: expectArray(fields[4], MAX_ITEMS, 'retirement.portions').map((portion) => {
       const [partition, successor, rows, isDone, chosenAs, isSettled, grantor] = expectTuple(
         portion,
         4,
@@ -196,7 +193,7 @@ function holdingFromWire(value: WireValue): Holding {
     knows: expectArray(knows, MAX_KNOWN, 'holding.knows').map((server) =>
       expectString(server, MAX_SERVER_ID_LENGTH, 'holding.server'),
     ),
-    portions: expectArray(portions, MAX_PORTIONS, 'holding.portions').map((portion) => {
+    portions: expectArray(portions, MAX_ITEMS, 'holding.portions').map((portion) => {
       const [partition, rows, needsGame = false, hasFormers, released] = expectTuple(
         portion,
         2,
@@ -240,7 +237,7 @@ function closingFromWire(value: WireValue): Closing {
     atMs: expectUint(atMs, 'closing.at'),
     run: run === null ? undefined : expectString(run, MAX_RUN_LENGTH, 'closing.run'),
     unsettled: expectUint(unsettled, 'closing.unsettled'),
-    incomplete: expectArray(incomplete, MAX_PORTIONS, 'closing.incomplete').map((partition) =>
+    incomplete: expectArray(incomplete, MAX_ITEMS, 'closing.incomplete').map((partition) =>
       expectString(partition, MAX_PARTITION_LENGTH, 'closing.partition'),
     ),
   }
@@ -251,7 +248,7 @@ function rowsToWire(rows: readonly HeldRow[]): WireValue {
 }
 
 function rowsFromWire(value: WireValue | undefined): HeldRow[] {
-  return expectArray(value, MAX_ROWS, 'retirement.rows').map((row) => {
+  return expectArray(value, MAX_ITEMS, 'retirement.rows').map((row) => {
     const [replica, number] = expectTuple(row, 2, 'retirement.row')
     return { replica: replicaFromWire(replica), number: expectUint(number, 'retirement.number') }
   })
@@ -263,7 +260,7 @@ function replicaFromWire(value: WireValue | undefined): ReplicaId {
   return replica
 }
 
-/** The strong store refuses a value that is too large, and that is reported. An error here would end the process instead. */
+/** A record may be larger than a value of the strong store, which then has it in parts. */
 function encodeValue(tuple: WireTuple): Uint8Array {
-  return encodeMessage(tuple, MAX_PARTED_BYTES)
+  return encodeMessage(tuple, Number.POSITIVE_INFINITY)
 }
