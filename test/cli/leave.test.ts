@@ -1,11 +1,12 @@
 import t, { type Test } from 'tap'
-import type { MeshNode } from '../../src/index.js'
+import type { MemberStatus, MeshNode } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
 import { hasRetired } from '../node/has-retired.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
-import { Login, SaveFile } from '../saves/player.js'
+import { DIAMOND, Login, SaveFile } from '../saves/player.js'
 import { until } from '../until.js'
 import { silo } from './harness.js'
-import { controlOf } from './served.js'
+import { controlOf, serve, servedThree } from './served.js'
 
 async function served(t: Test, node: MeshNode, dataDir: string): Promise<void> {
   const control = await controlOf(node, dataDir)
@@ -35,7 +36,7 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   steve.isFailing = true
   await t.rejects(steve.session.close())
   const saves = await silo(['saves', '-d', dirB, '--json'])
-  t.same(JSON.parse(saves.stdout), [{ kind: 'player', id: 'steve', is_open: false }])
+  t.same(JSON.parse(saves.stdout), [{ kind: 'player', id: 'steve', is_open: false, has_moves: false }])
   const decide = (...words: string[]) => silo(['saves', ...words, '-d', dirB])
   t.match(await decide('settle', '--player', 'steve'), { exitCode: 0, stdout: /player steve final/ })
   t.match(await decide('settle', '--player', 'alex'), { exitCode: 77, stderr: /no save of player:alex/ })
@@ -46,11 +47,78 @@ t.test('an operator retires a lost server, and takes another one out', async (t)
   })
   t.match(await decide('accept', '--yes'), { exitCode: 64 })
   const left = await silo(['leave', '-d', dirB, '--json'])
-  t.match(left.stderr, /only this server can reconcile 1 of the game's saves \(player steve\)/)
+  t.notMatch(left.stderr, /only this server can reconcile/, 'a save without unsaved moves needs no consent')
   t.same(JSON.parse(left.stdout), { server_id: 'b', left: true, unreconciled_saves: 1 })
   await until(() => a.status().retiring.length === 0 && a.members.list().length === 1)
   t.equal(a.storage('vault').withdrawNow('dirt', 3).kind, 'backed')
   const alone = await silo(['leave', '-d', dirA])
   t.equal(alone.exitCode, 75)
   t.match(alone.stderr, /no other server is linked/)
+})
+
+t.test('a script cannot leave with unsaved moves unless it passes --yes', async (t) => {
+  const { b } = await servedThree(t)
+  const steve = await new Login(b.node, new SaveFile()).open()
+  await steve.session.storage('vault').insert(DIAMOND, 64).reached('STRONG')
+  Object.defineProperty(steve.file, 'stored', {
+    get() {
+      throw new Error('the store is down')
+    },
+  })
+  b.node.saves.sessions.endWithoutSaves(new Error('the game has crashed'))
+  await until(() => b.node.saves.sessions.all.size, { is: 0 })
+  const warning = /only this server can reconcile 1 of the game's saves \(player steve\)/
+  const refused = await b.run(['leave'], { stdin: 'y\n' })
+  t.match(refused, { exitCode: 77, stderr: warning })
+  t.match(refused.stderr, /pass --yes/)
+  t.match(await b.run(['leave'], { isTTY: true, isTyped: true, stdin: 'n\n' }), {
+    exitCode: 77,
+    stderr: /Leave all the same\?/,
+  })
+  t.match(await b.run(['status']), { exitCode: 0 }, 'it still runs')
+  t.match(await b.run(['leave', '--yes']), { exitCode: 0, stdout: 'b has left', stderr: warning })
+})
+
+t.test('a script cannot leave a world to a memory-only host unless it passes --yes', async (t) => {
+  const { a, b, mesh } = await servedThree(t, (name) => (name === 'b' ? { worlds: ['nether'] } : {}))
+  const memoryOnly = { dataDir: undefined as never, durability: 'memory' } as const
+  const match = await mesh.start('match', { peers: [a.node.address], worlds: ['nether'], ...memoryOnly })
+  await match.ready
+  await until(() => b.node.worlds.otherHosts('nether').includes('match'))
+  t.match(await b.run(['leave']), { exitCode: 77, stderr: /no other lasting server hosts nether/ })
+  t.match(await b.run(['leave', '--yes']), { exitCode: 0 })
+})
+
+t.test('a retirement needs --yes only where unsaved moves would not be corrected', async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const nodes = await mesh.linked({
+    a: { found: true, raft: RAFT },
+    b: { role: 'member' },
+    c: { role: 'member' },
+  })
+  const a = await serve(nodes.a)
+  await until(() => nodes.a.members.list().filter(({ status }) => status === 'alive').length, { is: 3 })
+  t.match(await a.run(['members', 'remove', 'c']), {
+    exitCode: 77,
+    stderr: /a running server loses .* on c\. [\s\S]*pass --yes/,
+  })
+  await nodes.c.stop()
+  await until(() => nodes.a.members.list()[2]?.status, { is: 'left' })
+  const listed = nodes.a.members.list()
+  const seeAs = (changes: Record<string, Partial<MemberStatus>>) => {
+    nodes.a.members.list = () => listed.map((member) => ({ ...member, ...changes[member.serverId] }))
+  }
+  const [older, crashed] = [{ version: '0.10.0' }, { status: 'dead' }] as const
+  for (const command of ['retire', 'remove']) {
+    seeAs({ c: older })
+    t.match(await a.run(['members', command, 'c']), {
+      exitCode: 77,
+      stderr: /moves on c stay doubled or lost/,
+    })
+    seeAs({ b: older, c: crashed })
+    t.match(await a.run(['members', command, 'c']), { exitCode: 77, stderr: /Upgrade b first/ })
+  }
+  t.equal(coreOf(nodes.a).retirements.get('c'), undefined)
+  seeAs({ c: crashed })
+  t.match(await a.run(['members', 'retire', 'c']), { exitCode: 0 })
 })

@@ -41,7 +41,7 @@ t.test('an operator invites, revokes, rotates and removes', async (t) => {
   })
 
   t.match(
-    (await ask('members', 'remove', 'two', ...PATIENT)).stdout,
+    (await ask('members', 'remove', 'two', '--yes', ...PATIENT)).stdout,
     /removed two.*\n1 of 1 servers have generation 2/,
   )
   await until(async () => /was retired while it was away/.test(two.stderr))

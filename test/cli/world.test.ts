@@ -91,7 +91,13 @@ t.test('a stopped host is listed, and its retirement names the worlds that go wi
       { world: 'nether', hosted: false, hosts: ['two'], lasting_hosts: ['two'] },
     ],
   })
-  t.match(await silo(['members', 'retire', 'two', ...one.words]), {
+  for (const command of ['retire', 'remove'])
+    t.match(await silo(['members', command, 'two', ...one.words]), {
+      exitCode: 77,
+      stderr: /no other server hosts nether, so[\s\S]*pass --yes/,
+    })
+  t.equal(one.node.members.list().length, 2)
+  t.match(await silo(['members', 'retire', 'two', '--yes', ...one.words]), {
     exitCode: 0,
     stderr: /no other server hosts nether, so/,
   })
@@ -186,7 +192,7 @@ for (const cause of ['is overloaded', 'does not know the route'])
     for (const command of ['retire', 'remove'])
       t.match(await silo(['members', command, 'two', '--data-dir', dataDir], TERMINAL), {
         exitCode: 77,
-        stderr: /was not checked because[\s\S]*Retire all the same\?/,
+        stderr: /was not checked because[\s\S]*Re(tire|move) all the same\?/,
       })
   })
 

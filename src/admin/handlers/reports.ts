@@ -42,11 +42,13 @@ export function reportHandlers(
       return toWire({ retiring: node.status().retiring })
     },
     saves: async (_, send, signal) => {
+      const { hasOpenMoves } = adminAccess(node)
       for (const { isOpen, scope } of node.saves.unreconciled()) {
         if (signal.aborted) return
         const remote = node.saves.remote.sessionOf(scope)
         const session = {
           is_open: isOpen,
+          has_moves: hasOpenMoves(scope),
           ...(remote === 'unattended' && { stays_open: true }),
         }
         if ('player' in scope) await send({ kind: 'player', id: scope.player, ...session })
@@ -59,10 +61,10 @@ export function reportHandlers(
       const remedy = remote.stranded.remedy() ?? reconciler.remedy
       return remedy === undefined ? {} : { remedy }
     },
-    leave: async () => {
+    leave: async ({ give_up_saves: isGivenUp = false }) => {
       const { serverId } = node.identity
-      // The command has warned of the saves that were stranded before, and a player may never return to close one.
-      node.saves.stop.giveUpUnreconciled(true)
+      // A player may never return to close a stranded save, so an operator can give those up.
+      node.saves.stop.giveUpUnreconciled(isGivenUp)
       const { lostLines, notLeft } = await node
         .stop({ depart: true })
         .finally(() => node.saves.stop.giveUpUnreconciled(false))

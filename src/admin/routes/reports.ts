@@ -308,6 +308,8 @@ export const reportRoutes = {
       is_open: v.boolean(),
       /** Set if a game in another process has the session open, and a departure cannot make it close that. */
       stays_open: v.optional(v.boolean()),
+      /** Whether its stored save may lack moves that only this server can undo. Version 0.10.0 does not say. */
+      has_moves: v.optional(v.boolean()),
     }),
   ),
   saves_reconcile: call(
@@ -321,8 +323,8 @@ export const reportRoutes = {
   ),
   leave: call(
     'POST /v1/leave',
-    'Take this server out of the mesh for good',
-    {},
+    'Take this server out of the mesh for good. With a save whose moves it cannot undo, it stops without leaving, unless give_up_saves is set',
+    { give_up_saves: v.optional(v.boolean()) },
     v.object({
       server_id: v.string(),
       left: v.boolean(),

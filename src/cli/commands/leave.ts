@@ -1,10 +1,12 @@
 import type { Command } from 'commander'
+import type { Given } from '../../admin/routes.js'
 import { DEPARTURE_GRACE_MS, LAST_SAVES_MS } from '../../base/model/timings.js'
-import { confirm } from '../../terminal/confirm.js'
+import { firstFew } from '../../base/util/first-few.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import { addClientOptions, ask, askAll, type CommonOptions } from './common.js'
+import { requireConsent } from './consent.js'
 import { addPlayerCommands } from './player.js'
 import { addSaveDecisions } from './save-decisions.js'
 import { addStoreCommands } from './save-stores.js'
@@ -12,17 +14,14 @@ import { addStoreCommands } from './save-stores.js'
 const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
 the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.
-It first reconciles the saves that were left open earlier, if the game has lent them. Those that remain, and the sessions
-of a game that cannot be asked to close them, only cause a warning, and in a terminal a question:
-see \`silo-mesh saves --help\`.`
+It first reconciles the saves that were left open earlier, if the game has lent them. It needs --yes, or an answer in a terminal,
+if one with unsaved moves remains, if a game cannot be asked to close its sessions, or if a world would be left to servers without a
+lasting disk. See \`silo-mesh saves --help\`.`
 
 const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
 left or is retired, such a save loads as it is, or has to be accepted if the game has no take-over, and items may be doubled
 or lost. A departure opens and closes such saves if the game has lent them, which startServer does, and lendStore in Java.
 Otherwise let the game do that on this server first. A departure also closes the open sessions of Node.js and Java games.`
-
-/** The most saves that the warning of `leave` names. */
-const MAX_NAMED = 10
 
 interface LeaveOptions extends CommonOptions {
   readonly yes?: boolean
@@ -31,7 +30,7 @@ interface LeaveOptions extends CommonOptions {
 export function addLeave(program: Command, context: CommandContext): void {
   const command = program.command('leave').description('Take this server out of the mesh for good')
   addClientOptions(command)
-    .option('-y, --yes', 'in a terminal, do not ask about saves that need this server')
+    .option('-y, --yes', 'leave even if that may double or lose items')
     .addHelpText('after', `\n${LEAVING}`)
     .action((options: LeaveOptions) => leave(context, options))
   const saves = program
@@ -58,28 +57,47 @@ async function listSaves(context: CommandContext, options: CommonOptions): Promi
   else printTable(context.stdout, ['kind', 'id', 'session'], rows)
 }
 
-/** Has the server reconcile what it can. Of the rest, a script is warned and goes on, whereas a person at a terminal is asked. */
-async function warnOfSaves(context: CommandContext, options: LeaveOptions): Promise<void> {
-  const { remedy } = await ask(context, options, 'saves_reconcile', {}, LAST_SAVES_MS)
-  const saves = await askAll(context, { ...options, json: false }, 'saves', {})
-  const stranded = saves
-    .filter((save) => !save.is_open || save.stays_open)
-    .map(({ id, kind }) => `${kind} ${id}`)
-  if (stranded.length === 0) return
-  const names = stranded.slice(0, MAX_NAMED).join(', ') + (stranded.length > MAX_NAMED ? ', …' : '')
-  const advice = saves.some((save) => save.stays_open)
+/** The departure closes an open session itself, and a save without unsaved moves agrees with the storages. */
+function isAtStake({ has_moves: hasMoves = true, is_open: isOpen, stays_open }: Given<'saves'>): boolean {
+  return stays_open === true || (!isOpen && hasMoves)
+}
+
+function riskToSaves(stranded: readonly Given<'saves'>[], remedy: string | undefined): string[] {
+  if (stranded.length === 0) return []
+  const names = plain(firstFew(stranded.map(({ id, kind }) => `${kind} ${id}`)))
+  const advice = stranded.some((save) => save.stays_open)
     ? 'Their game cannot be asked to close its sessions, so make sure that it has stopped'
-    : remedy
-  context.stderr.write(
-    `warning: only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
-      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(advice ?? 'See `silo-mesh saves --help`')}.\n`,
+    : (remedy ?? 'See `silo-mesh saves --help`')
+  return [
+    `only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
+      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(advice)}.`,
+  ]
+}
+
+/** The server itself refuses to leave a world that has no other host. */
+async function riskToWorlds(context: CommandContext, options: CommonOptions): Promise<string[]> {
+  const worlds = await askAll(context, options, 'worlds', {})
+  const doubtful = worlds.filter(
+    ({ hosted, hosts, lasting_hosts: lasting }) => hosted && hosts.length > 1 && lasting.length === 1,
   )
-  if (context.stderr.isTTY && context.stdin.isTTY) await confirm(context, 'Leave all the same?', options.yes)
+  if (doubtful.length === 0) return []
+  const self = (await askAll(context, options, 'members', {})).find((member) => member.self)?.server_id
+  const names = doubtful.filter(({ lasting_hosts: [host] }) => host === self).map(({ world }) => world)
+  if (names.length === 0) return []
+  return [
+    `no other lasting server hosts ${plain(firstFew(names))}, so the items there would be lost with the remaining hosts. Run \`silo-mesh world add <world>\` on a lasting server first.`,
+  ]
 }
 
 async function leave(context: CommandContext, options: LeaveOptions): Promise<void> {
-  await warnOfSaves(context, options)
-  const done = await ask(context, options, 'leave', {}, DEPARTURE_GRACE_MS)
+  const { remedy } = await ask(context, options, 'saves_reconcile', {}, LAST_SAVES_MS)
+  const asked = { ...options, json: false }
+  const stranded = (await askAll(context, asked, 'saves', {})).filter(isAtStake)
+  const risks = [...riskToSaves(stranded, remedy), ...(await riskToWorlds(context, asked))]
+  await requireConsent(context, risks, 'Leave all the same?', options.yes)
+  // A server of 0.10.0 always gives its saves up, and refuses the field.
+  const input = stranded.some((save) => save.has_moves !== undefined) ? { give_up_saves: true } : {}
+  const done = await ask(context, options, 'leave', input, DEPARTURE_GRACE_MS)
   if (done.unreconciled_saves !== undefined)
     context.stderr.write(
       `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which nobody can reconcile any more\n`,

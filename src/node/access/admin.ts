@@ -1,5 +1,6 @@
 import { ServerRetiredError } from '../../base/model/errors.js'
 import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import type { OpenOffline } from '../../saves/offline/offline-reconciler.js'
@@ -34,6 +35,8 @@ export interface AdminAccess
   isLastingHost(server: string): boolean
   /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
   mayLackWrites(server: string, world: string): boolean
+  /** Whether the stored save may lack moves that only this server can undo. */
+  hasOpenMoves(scope: CheckpointScope): boolean
   /** Gives backups and departures the game's way of opening a save, or takes it back. */
   lendSaves(open: OpenOffline | undefined): void
   /** Whether this server is disposable and has been retired, so that it can only begin anew. */
@@ -89,6 +92,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
       const writers = core.partition(partitionOfWorld(world))?.replicas() ?? []
       return writers.every(({ known }) => known === 0)
     },
+    hasOpenMoves: (scope) => core.durableState.checkpoints.hasOpenMoves(scopeKey(scope)),
     lendSaves: (open) => core.saves.reconciler.lend(open),
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,
     packImport: () => core.durableState.packImport(),
