@@ -32,6 +32,7 @@ import { type RunResult, simulate } from '../simulation/run/simulate.js'
 import type { Violation } from '../simulation/run/violation.js'
 import { withoutBeats } from '../simulation/run/with-beats.js'
 import { KEEPER_VARIANTS } from '../simulation/run/with-keepers.js'
+import { withoutLostDisk } from '../simulation/run/with-lost-disk.js'
 import { PACK_VARIANTS } from '../simulation/run/with-packs.js'
 import { withoutRationing } from '../simulation/run/with-rationing.js'
 import { withoutRounds } from '../simulation/run/with-rounds.js'
@@ -268,9 +269,13 @@ function seedCount(): number | undefined {
 }
 
 function requireKnown(workload: string): void {
-  if (!known.includes(withoutBeats(withoutRationing(withoutRounds(withoutSickDisks(workload))))))
+  if (
+    !known.includes(
+      withoutBeats(withoutRationing(withoutRounds(withoutSickDisks(withoutLostDisk(workload))))),
+    )
+  )
     usage(
-      `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing, +rounds and +sick, in that order`,
+      `unknown workload ${workload}; known: ${known.join(', ')}, each also with any of +beats, +rationing, +rounds, +sick and +lost, in that order`,
     )
 }
 

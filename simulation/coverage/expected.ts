@@ -209,6 +209,7 @@ export const EXPECTED = {
     departure: 'must occur',
     retirement: 'must occur',
   },
+  'lost disk': { retirement: 'must occur', 'return under its name': 'must occur' },
   rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {
     'crash while packing at a stop': 'must occur',

@@ -16,6 +16,7 @@ import { drawResolvers, type ResolverChoice } from './resolvers.js'
 import { drawDormancy, withCopiesInTime } from './sleep-sooner.js'
 import { WITH_BEATS, withBeats, withoutBeats } from './with-beats.js'
 import { KEEPER_VARIANTS, withKeepers } from './with-keepers.js'
+import { type LostDisk, WITH_LOST_DISK, withLostDisk, withoutLostDisk } from './with-lost-disk.js'
 import { withMembers } from './with-members.js'
 import { PACK_VARIANTS, withPacks } from './with-packs.js'
 import { WITH_RATIONING, withoutRationing } from './with-rationing.js'
@@ -117,6 +118,7 @@ export interface RunOptions {
   readonly beats?: { readonly without: readonly number[]; readonly busyMoves: number }
   /** Whether the faults include full, slow and hung disks. */
   readonly hasSickDisks?: true
+  readonly lostDisk?: LostDisk
   /** When rounds begin and how long they last, and the servers that turn off `rounds`. */
   readonly rounds?: { readonly without: readonly number[]; readonly tuning: RoundTuning }
   /** The servers that turn off `batchContainers`. */
@@ -144,6 +146,8 @@ export interface RunOptions {
 const MAX_SERVERS = 20 // The overlay above 16 is exercised too, but rarely, since it costs.
 
 export function drawRunOptions(seed: number, workload: string): RunOptions {
+  if (workload.endsWith(WITH_LOST_DISK))
+    return withLostDisk(drawRunOptions(seed, withoutLostDisk(workload)), new SeededRandom(seed).fork('lost'))
   if (workload.endsWith(WITH_SICK_DISKS))
     return withSickDisks(
       drawRunOptions(seed, withoutSickDisks(workload)),

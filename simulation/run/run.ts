@@ -84,6 +84,7 @@ export class Run {
   readonly #survival = new GroupSurvival(this)
   readonly #cleanUps: (() => void)[] = []
   readonly #runningListeners: ((server: Server<MeshNode>, node: MeshNode) => void)[] = []
+  readonly #lostDiskListeners: ((server: Server<MeshNode>) => void)[] = []
   readonly #restoredListeners: ((server: number, toUs: number) => void)[] = []
   /** Kernel events that the harness itself has scheduled for later. */
   plannedEvents = 0
@@ -210,6 +211,19 @@ export class Run {
   /** Called whenever a backup has been put back, with the time at which it was taken. */
   onRestored(listener: (server: number, toUs: number) => void): void {
     this.#restoredListeners.push(listener)
+  }
+
+  /** Called when a run with the suffix `+lost` has destroyed its disk. */
+  onLostDisk(listener: (server: Server<MeshNode>) => void): void {
+    this.#lostDiskListeners.push(listener)
+  }
+
+  /** Kills a server, and leaves it nothing but its key. */
+  destroyDisk(server: Server<MeshNode>): void {
+    server.replaceDisk(new Map())
+    this.strong.answered()
+    this.#forgot(server.number, undefined)
+    for (const listener of this.#lostDiskListeners) listener(server)
   }
 
   /** Lets days pass at no cost, by freezing all processes while their clocks go on. */

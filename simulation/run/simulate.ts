@@ -17,6 +17,7 @@ import { provisionalsOf } from '../withdrawals/provisionals.js'
 import { WORKLOADS } from '../workloads/all.js'
 import { emptyStorages } from '../workloads/emptied-storages.js'
 import { orderHandOvers } from '../workloads/hand-overs.js'
+import { loseOneDisk } from '../workloads/lost-disk.js'
 import { openWindows } from '../workloads/preloads.js'
 import { Acquaintances } from './acquaintances.js'
 import { Agreement } from './agreement.js'
@@ -111,6 +112,7 @@ async function phases(run: Run): Promise<void> {
   if (options.variant === 'packs') emptyStorages(run)
   orderHandOvers(run)
   openWindows(run)
+  loseOneDisk(run)
   injector.begin(options.faults)
   await observed(run, options.safetyMs, () => workload?.hasEnded?.(run) === true)
 

@@ -34,6 +34,7 @@ export interface Result {
   readonly claimInMs: number
   readonly mark: string
   readonly position?: number
+  readonly number?: string
   readonly amount: string
   readonly carried?: readonly string[]
   readonly corrections: readonly Correction[]
@@ -150,12 +151,13 @@ export class ClaimingVisit implements AttendedSession {
     }
     this.stored = row
     this.call({ op: 'saves.open', scope: { player: this.player }, ...stamp, ...options }, (result) => {
-      const { carried = [], corrections, mark, position = 0, reconciliations = [] } = result
+      const { carried = [], corrections, mark, number, position = 0, reconciliations = [] } = result
       const holder = this.closesOnRequest ? this.lane.holder : undefined
       this.live = {
         held: held + sumOf(corrections),
         mark,
         position,
+        number,
         carried,
         holder,
         replaced: replacedBy(mark, row),
@@ -217,6 +219,13 @@ export class ClaimingVisit implements AttendedSession {
     const settled = this.unsaved.splice(0).map(({ mark, outcome }) => ({ mark, outcome }))
     this.isWriting = true
     this.savedUs = this.run.nowUs
+    const hasNewMoves = row.mark === this.stored!.mark && row.position !== this.stored!.position
+    const waiting = { op: 'saves.replicate', session: row.mark, timeoutMs: LIMITS.takeOverAfterMs / 4 }
+    if (hasNewMoves) this.lane.call<Result>(waiting, () => this.phase !== 'ended' && this.write(row, settled))
+    else this.write(row, settled)
+  }
+
+  private write(row: PlayerRow, settled: readonly Omit<Reconciliation, 'corrections'>[]): void {
     writers.set(row, this)
     this.store.write(row, this.stored!, (isStored) => {
       if (!isStored) this.phase = 'ended'

@@ -51,6 +51,8 @@ export class GameLane {
     run.onRunning((running) => {
       if (running === server) attempt(run, server, 'serve a game', (node) => this.serve(node))
     })
+    // The game ran on the same machine.
+    run.onLostDisk((lost) => lost === server && this.restart())
   }
 
   get holder(): Holder {

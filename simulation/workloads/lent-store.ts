@@ -81,7 +81,16 @@ export class LentStore {
       ...(claimed.carried.length > 0 && { takeOverAfterMs: 60_000 }),
     }
     this.call<Result>({ op: 'saves.open', scope, ...stamp, ...options }, (result) => {
-      const { carried = [], corrections, error, mark, pending, position = 0, reconciliations = [] } = result
+      const {
+        carried = [],
+        corrections,
+        error,
+        mark,
+        number,
+        pending,
+        position = 0,
+        reconciliations = [],
+      } = result
       if (pending) return this.openAndClose(scope, claimed, done)
       if (error && store.row === claimed && !['SAVE_IN_USE', 'SAVE_OWNER_UNAVAILABLE'].includes(error.code))
         this.run.fail(
@@ -96,6 +105,7 @@ export class LentStore {
           held: held + sumOf(corrections),
           mark,
           position,
+          number,
           carried,
           replaced: replacedBy(mark, claimed),
           closed: true,

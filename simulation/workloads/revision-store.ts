@@ -11,6 +11,7 @@ export interface PlayerRow {
   readonly held: number
   readonly mark?: string
   readonly position?: number
+  readonly number?: string | undefined
   readonly closed?: boolean
   readonly carried: readonly string[]
   /** The last mark that the row has had of each other server. */

@@ -372,7 +372,7 @@ export const saveOperations = {
 
   'saves.replicate': repeatable({
     summary:
-      'Waits until a linked peer holds the moves of a session, or the time is up. Send it before a save that may be taken over.',
+      'Waits until a linked peer holds the moves of a session, or the time is up. Send it before each save with new moves, so that they outlive the disk of this server.',
     input: { session: v.string(), timeoutMs: v.exactOptional(integer(0, MAX_GAME_WAIT_MS), 250) },
     output: {},
     async run({ session, timeoutMs }, { node }) {

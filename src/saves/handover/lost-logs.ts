@@ -19,15 +19,13 @@ import type { SaveParts } from '../save-parts.js'
 import { type NetChange, netTallies, pageOf } from './corrections.js'
 import { DONE, type HandoverAnswer } from './handover-messages.js'
 
-/** The most scopes whose lost marks are remembered, and the most marks whose tallies in other worlds are. */
+/** The most marks whose tallies in other worlds are remembered. */
 const MAX_REMEMBERED = 16_384
 const INCOMPLETE = busy('it has lost its data, and not every server has said which of its writes it holds')
 
 type Send = (server: string, request: HandoverRequest) => Promise<HandoverAnswer | undefined>
 
 export class LostLogs {
-  /** By scope, the predecessor's mark for which this server has answered. It goes when a later save is stored. */
-  private readonly answered = new Map<string, string>()
   /** By the checkpoint of a mark and its position, its tallies in the worlds that this server does not host, or that they are being fetched. */
   private readonly fetched = new Map<string, readonly NetChange[] | 'asking'>()
 
@@ -38,17 +36,13 @@ export class LostLogs {
 
   /** As `answer`, for a mark in this server's name that its log lacks. */
   answerForPredecessor(request: HandoverRequest): HandoverAnswer | undefined {
-    const { scope, text } = request.mark.checkpoint
-    // Only a load makes a mark here, so this save is an older copy, unless the login that had loaded it has failed.
-    if (this.parts.log.newestMark(scope) && this.answered.get(scope) !== text) return undefined
-    const answer = this.answer(request)
-    if (answer?.status === 'done') remember(this.answered, scope, text, MAX_REMEMBERED)
-    return answer
+    // Every mark of this log is later than the predecessor's, whose running time was another.
+    const isOlderCopy = this.parts.log.hasLaterSave({ ...request.mark.checkpoint, madeMs: -1 })
+    return isOlderCopy ? undefined : this.answer(request)
   }
 
   /** A stored save has dropped the mark. */
   released(mark: SaveMark): void {
-    this.answered.delete(mark.checkpoint.scope)
     this.fetched.delete(keyOf(mark))
   }
 

@@ -288,10 +288,11 @@ final class StoreSaver extends Saver {
 
     /** If this server never returns, the storages' side of the saved moves survives only on its peers. */
     private CompletableFuture<?> replicated() {
-        if (takeOverAfter == null || unsavedNanos() == null) {
+        if (unsavedNanos() == null) {
             return CompletableFuture.completedFuture(null);
         }
-        long timeoutMs = Math.min(REPLICATION_WAIT_MS, takeOverAfter.toMillis() / 4);
+        long timeoutMs =
+                takeOverAfter == null ? REPLICATION_WAIT_MS : Math.min(REPLICATION_WAIT_MS, takeOverAfter.toMillis() / 4);
         return session.client()
                 .call("saves.replicate", Map.of("session", kept.mark(), "timeoutMs", timeoutMs))
                 .completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS);
