@@ -51,7 +51,16 @@ export interface AdminServer extends AsyncDisposable {
  * no sockets, the node logs a warning and goes without the control socket.
  * @throws ConfigError, AddressInUseError, DirectoryInUseError, DiskError, NotRunningError
  */
-export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
+export function serveAdmin(node: MeshNode, options: AdminOptions = {}): Promise<AdminServer> {
+  return serveAdminWithPlace(node, options, undefined)
+}
+
+/** @internal As `serveAdmin`, for a server that can tell a backup where its saves are. */
+export async function serveAdminWithPlace(
+  node: MeshNode,
+  options: AdminOptions,
+  placeOfSaves: ServedNode['placeOfSaves'],
+): Promise<AdminServer> {
   requireKnownOptions('serveAdmin', options, {
     http: true,
     directory: true,
@@ -72,6 +81,7 @@ export async function serveAdmin(node: MeshNode, options: AdminOptions = {}): Pr
   const saves = checkLentSaves('serveAdmin', options.saves ?? {})
 
   const served = new ServedNode(node, onStop, metricItems, saves)
+  served.placeOfSaves = placeOfSaves
   served.onLeave =
     onLeave &&
     ((hasLeft) => callHost(onLeave, [hasLeft], (error) => config.logger.error({ error }, 'onLeave failed')))

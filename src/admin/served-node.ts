@@ -23,6 +23,9 @@ export class ServedNode {
   /** The dashboard's address with its token, once the HTTP port is open. */
   dashboardUrl: string | undefined
 
+  /** The database or folder in which `startServer` keeps the saves. Only the control socket may give it out. */
+  placeOfSaves: { readonly place: string; readonly password?: string } | undefined
+
   /** See `AdminOptions.onLeave`. */
   onLeave: ((hasLeft: boolean) => void) | undefined
 

@@ -2,9 +2,10 @@ import { ControlClient } from '../admin/client.js'
 import { NoNodeError } from '../admin/errors.js'
 import { DEFAULT_HOLD_MS } from '../admin/routes/backup.js'
 import { routes } from '../admin/routes.js'
-import { FileNotFoundError } from '../base/model/errors.js'
+import { AbortedError, FileNotFoundError, SiloMeshError } from '../base/model/errors.js'
 import { RefusedError } from '../base/model/program-errors.js'
 import type { Disk } from '../base/ports/environment.js'
+import { firstFew } from '../base/util/first-few.js'
 import { isoTime } from '../base/util/time-text.js'
 import { hasData, loadConfig } from '../data-directory/config-file.js'
 import { adminAccess } from '../node/access/admin.js'
@@ -17,16 +18,22 @@ import type { CommandContext } from '../terminal/context.js'
 import { ProgressBar } from '../terminal/progress-bar.js'
 import { VERSION } from '../version.js'
 import { type FixedDirectory, fixLiveDirectory } from './copy-files.js'
-import { dumpSaves } from './dump-saves.js'
+import { dumpSaves, type Holding } from './dump-saves.js'
 import { HoldingServer } from './hold-mesh.js'
 import { secureLastWrites } from './last-writes.js'
 import { formatFor, type Manifest, readIntactBackup, type SavesOfBackup, writeManifest } from './manifest.js'
 import { type Identity, withBackupNode } from './offline-node.js'
+import { OwnSaves } from './own-saves.js'
 import { OF_THE_NODE } from './rehearsal.js'
 import { chooseDumps, type SaveFlags } from './saves/choose-dump.js'
 import { requireIntactSaves } from './saves-checksums.js'
 
-/** Copies a data directory and the game's saves, replays the copy, and only then writes the manifest. */
+const MAX_PLACES_NAMED = 3
+
+/**
+ * Copies a data directory and the game's saves, replays the copy, and only then writes the manifest. If no flag names the
+ * saves, and the server's own cannot be copied, the storages are still worth keeping.
+ */
 export async function createBackup(
   context: CommandContext,
   dataDir: string,
@@ -55,14 +62,33 @@ export async function createBackup(
   try {
     const server = new HoldingServer(context, dataDir, identity.server_id)
     const holding = { server, holdMs: flags.holdMs ?? DEFAULT_HOLD_MS, fixMesh, ending }
+    const own = dumps.length === 0 && !flags.storagesOnly ? new OwnSaves(context, dataDir) : undefined
     let saves: SavesOfBackup | undefined
+    let failure: string | undefined
     if (dumps.length > 0) saves = await dumpSaves(context, dumps, target, holding)
-    else await fixMesh()
+    else if (own)
+      try {
+        saves = await dumpOwnSaves(own, target, holding)
+      } catch (error) {
+        if (!(error instanceof SiloMeshError) || error instanceof AbortedError) throw error
+        failure = error.message
+        ending.abort()
+        await emptyDirectory(target, ['lost+found'])
+        await fixed?.close()
+        fixed = undefined
+      }
+    if (!saves) await fixMesh()
+    const knownPlaces = own && !saves && failure === undefined ? await own.knownPlaces() : []
     const progress = new ProgressBar(context, 'copying', 1)
     const names = await fixed!.copyTo(target, (bytes, total) => progress.update(bytes / total))
     progress.end()
     await secureLastWrites(context, dataDir, fixed!, target)
-    const contents = await withBackupNode(environment, target, identity, async (node) => contentsOf(node))
+    const { contents, uses } = await withBackupNode(environment, target, identity, async (node) => ({
+      contents: contentsOf(node),
+      // The saves of a server that has left are still those of the mesh.
+      uses: node.saves.stores.memory.recorded,
+    }))
+    if (own && !saves) failure ??= describeUncopied([...knownPlaces, ...uses.map(({ place }) => place)])
     const files: Manifest['files'] = []
     for (const name of names) files.push({ name, sha256: await hashFile(`${target}/${name}`) })
     const manifest = {
@@ -73,6 +99,7 @@ export async function createBackup(
       ...contents,
       files,
       ...(saves && { saves }),
+      ...(failure !== undefined && { saves_left_out: failure }),
     }
     await writeManifest(disk, target, manifest)
     return manifest
@@ -83,6 +110,25 @@ export async function createBackup(
   } finally {
     await fixed?.close()
   }
+}
+
+/** Returns undefined if the server names no place. */
+async function dumpOwnSaves(
+  own: OwnSaves,
+  target: string,
+  holding: Holding,
+): Promise<SavesOfBackup | undefined> {
+  const found = await own.find()
+  if (!found) return undefined
+  const { context, place } = found
+  const dumps = chooseDumps({ saves: [place] }, target, { context, signal: holding.ending.signal })
+  return dumpSaves(context, dumps, target, holding, { isOwnPlace: true })
+}
+
+/** Returns undefined for a mesh without saves. */
+function describeUncopied(places: readonly string[]): string | undefined {
+  if (places.length === 0) return undefined
+  return `the mesh has saves in ${firstFew([...new Set(places)], MAX_PLACES_NAMED)}, and this server names no place of its own that could be copied`
 }
 
 /** Returns the links in a data directory that lead to no file. One in place of the server's own data still fails the backup. */

@@ -19,12 +19,16 @@ export interface Holding {
   readonly ending: AbortController
 }
 
-/** Fixes the mesh and all places of saves during one hold, completes the dumps, and judges them. */
+/**
+ * Fixes the mesh and all places of saves during one hold, completes the dumps, and judges them. With `isOwnPlace`, the
+ * server has named the place, so it is the right one even if it is empty, but nobody has said that it is the only one.
+ */
 export async function dumpSaves(
   context: CommandContext,
   dumps: readonly SaveDump[],
   backup: string,
   holding: Holding,
+  { isOwnPlace = false } = {},
 ): Promise<SavesOfBackup> {
   const { disk } = context.environment
   for (const index of dumps.keys())
@@ -61,8 +65,8 @@ export async function dumpSaves(
         ...made.contents,
       })
   }
-  findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined, writes))
-  const faults = [...faultsOfEmpty(places), ...findings.flatMap((each) => each.faults)]
+  findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined, writes, isOwnPlace))
+  const faults = [...(isOwnPlace ? [] : faultsOfEmpty(places)), ...findings.flatMap((each) => each.faults)]
   const server = holding.server.serverId
   const gaps = [
     ...outcome.gaps,

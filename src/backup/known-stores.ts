@@ -3,6 +3,8 @@ import { isReplaced } from '../base/model/store-identity.js'
 import type { LiveWrite } from '../base/model/store-token.js'
 import type { Findings } from './saves/save-dump.js'
 
+const NAME_ALL = "Give a --saves for each database or folder of the mesh, this server's included"
+
 /** The stores that the mesh remembers, or why the copied server has not listed them. */
 export type KnownStores = Given<'save_stores'> | { readonly failure: string }
 
@@ -21,6 +23,7 @@ export function checkKnownStores(
   known: KnownStores,
   copied: readonly StoreCopy[] | undefined,
   confirmed: readonly LiveWrite[],
+  isOwnPlace = false,
 ): Findings {
   if ('failure' in known)
     return {
@@ -44,11 +47,13 @@ export function checkKnownStores(
     const store = `${place} (${holds.map((kind) => `${kind}s`).join(' and ')} on ${servers.join(', ')})`
     const write = confirmed.find((each) => each.identity === identity)
     if (copied === undefined) unchecked.push(`whether the command has copied ${store}`)
+    else if (isOwnPlace && identity === undefined)
+      faults.push(`saves that may lack ${store}, which has no identity. ${NAME_ALL}`)
     else if (identity === undefined)
       unchecked.push(`whether the backup holds ${store}, which has no identity`)
     else if (copies.length === 0)
       faults.push(
-        `saves that lack ${store}. Add a --saves for it, or run \`silo-mesh saves forget-store ${identity}\` if it is no longer used`,
+        `saves that lack ${store}. ${isOwnPlace ? NAME_ALL : 'Add a --saves for it'}, or run \`silo-mesh saves forget-store ${identity}\` if it is no longer used`,
       )
     else if (write && !copies.some(({ tokens }) => tokens.includes(write.token)))
       faults.push(

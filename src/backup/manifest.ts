@@ -43,6 +43,8 @@ const schema = v.object({
   worlds_elsewhere: v.array(v.string()),
   /** Names only, so that no manifest can lead outside its directory. */
   files: v.array(v.object({ name: v.pipe(v.string(), v.regex(/^(?!\.\.?$)[^/\\]+$/)), sha256: v.string() })),
+  /** Why the backup lacks the saves that its mesh has, unless it was asked for the storages alone. Earlier versions ignore it. */
+  saves_left_out: v.exactOptional(v.string()),
   /** The dump of the game's saves, in the folder `saves`. Earlier versions ignore it, and restore the mesh alone. */
   saves: v.exactOptional(
     v.object({
@@ -57,7 +59,7 @@ const schema = v.object({
       files: v.number(),
       bytes: v.number(),
       sha256: v.string(),
-      /** What each `--saves` held at the backup's moment. Backups of 0.6.0 and those by a command lack it. */
+      /** What each place held at the backup's moment. Backups of 0.6.0 and those by a command lack it. */
       places: v.exactOptional(v.array(placeSchema)),
     }),
   ),

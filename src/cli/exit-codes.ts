@@ -21,7 +21,7 @@ Exit codes:
   0   done
   1   demo: items were lost or duplicated, the servers did not converge, or too little happened; audit: a mismatch;
       chaos: something is wrong; doctor: a warning; rollback: items were gone; stop: last saves were lost;
-      backup: the mesh and the saves may not match
+      backup: the saves are missing, or may not match the mesh
   2   doctor: a failure; chaos: the run shows too little for a verdict, or the scenario or history cannot be used
   64  usage: a wrong option or argument; nothing was done
   69  no node runs there

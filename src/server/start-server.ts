@@ -11,6 +11,7 @@ import { loggerFromVariables } from '../terminal/logs.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
 import { openPlace } from './places/open-place.js'
+import { placeForBackups } from './places/place-for-backups.js'
 import {
   connectionsOf,
   requireServerOptions,
@@ -78,14 +79,18 @@ export async function startServer<Player, Chunk = never>(
     const { stopAndExit } = supervision
     server.node.on('stopped', () => interruption?.release())
     if (control !== false) {
-      const { serveAdmin } = await import('../admin/serve-admin.js')
+      const { serveAdminWithPlace } = await import('../admin/serve-admin.js')
       const admin = {
         http: context.variables.SILO_MESH_HTTP || http,
         metricItems,
         onStop: () => stopAndExit(),
         onLeave: stopAndExit,
       }
-      await serveAdmin(server.node, { ...admin, saves: server.saves })
+      await serveAdminWithPlace(
+        server.node,
+        { ...admin, saves: server.saves },
+        placeForBackups(settings.saves, game),
+      )
     } else if (context.variables.SILO_MESH_HTTP)
       logger.warn({}, 'the variable SILO_MESH_HTTP has no effect, because the game passes control: false')
     onAbort(interruption?.signal, () => void stopAndExit())

@@ -106,7 +106,6 @@ t.test('the job refuses bad arguments, and a second run at the same time', { ski
     [['', '2', '--saves', saves], 64, /usage/],
     [[folder, '0', '--saves', saves], 64, /from 1 to/],
     [[folder, 'all', '--saves', saves], 64, /from 1 to/],
-    [[folder, '2'], 64, /give --saves/],
     [[join(folder, 'unmounted'), '2', '--saves', saves], 73, /mount its volume/],
   ] as const)
     t.match(await job(...words), { exitCode, stderr })
@@ -119,6 +118,12 @@ t.test('the job refuses bad arguments, and a second run at the same time', { ski
   t.match(await job(folder, '2', '--saves', saves), { exitCode: 75, stderr: /under way/ })
   rmSync(waiting)
   t.same([(await first).exitCode, names()], [0, ['nightly-000001']])
+})
+
+t.test('a backup that lacks the saves is kept, but does not count as consistent', { skip }, async (t) => {
+  const { folder, job, names } = await deployment(t)
+  t.match(await job(folder, '2'), { exitCode: 1, stderr: /NO saves/ })
+  t.same(names(), ['nightly-000001.inconsistent'])
 })
 
 t.test("the service's command line makes a backup", { skip }, async (t) => {

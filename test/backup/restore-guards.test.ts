@@ -41,7 +41,7 @@ async function statesDuring(backup: string, dataDir: string, words: readonly str
 t.test('no server starts on a restore that has not finished', async (t) => {
   const mesh = new LoopbackMesh(t)
   const { backup, node } = await smallGame(mesh, inFolder(mesh).stores)
-  await silo(['backup', 'create', backup, '-d', join(mesh.directory, 'a')])
+  await silo(['backup', 'create', backup, '-d', join(mesh.directory, 'a'), '--storages-only'])
   await node.stop()
   const message = /has not finished.* empty this directory/
   for (const [index, words] of [[], ['--whole-mesh', '--yes'], ['--rehearsal']].entries()) {

@@ -30,7 +30,7 @@ async function backUp(t: Test, failure?: string) {
       return failure ? done(Object.assign(new Error(failure), { code: failure })) : fsync(descriptor, done)
     },
   })
-  const { exitCode, stderr } = await silo(['backup', 'create', backup, '-d', dataDir])
+  const { exitCode, stderr } = await silo(['backup', 'create', backup, '--storages-only', '-d', dataDir])
   return { exitCode, syncs, warns: /may not keep the last writes/.test(stderr) }
 }
 
@@ -53,7 +53,7 @@ t.test('a server whose journal has failed is backed up with a warning', async (t
   node.storage('vault').deposit(GEM, 1)
   await t.rejects(node.flush(), { code: 'JOURNAL_FAILED' })
   undo()
-  t.match(await silo(['backup', 'create', backup, '-d', join(mesh.directory, 'a')]), {
+  t.match(await silo(['backup', 'create', backup, '--storages-only', '-d', join(mesh.directory, 'a')]), {
     exitCode: 0,
     stderr: /may not keep the last writes of this backup: its journal has failed/,
   })

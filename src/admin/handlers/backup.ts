@@ -2,8 +2,10 @@ import type { Handlers } from '../handler.js'
 import type { backupRoutes } from '../routes/backup.js'
 import type { ServedNode } from '../served-node.js'
 
-export function backupHandlers({ access: { meshHold } }: ServedNode): Handlers<typeof backupRoutes> {
+export function backupHandlers(served: ServedNode): Handlers<typeof backupRoutes> {
+  const { meshHold } = served.access
   return {
+    backup_place: async () => ({ ...served.placeOfSaves }),
     backup_reconcile: async (_input, send, signal) => {
       for await (const left of meshHold.reconcile()) {
         if (signal.aborted) return

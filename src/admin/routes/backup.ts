@@ -15,6 +15,16 @@ export const verdictFields = {
 
 /** The steps of a backup that includes the game's saves. */
 export const backupRoutes = {
+  backup_place: call(
+    'GET /v1/backup/place',
+    "Name the database or folder of this server's saves, and give that database's password",
+    {},
+    v.object({
+      /** A URL without its password, or an absolute path. It is absent unless `startServer` has opened the place. */
+      place: v.exactOptional(v.string()),
+      password: v.exactOptional(v.string()),
+    }),
+  ),
   backup_reconcile: stream(
     'POST /v1/backup/reconcile',
     'Have all servers reconcile the saves of players who are offline, and report how many are left',

@@ -12,12 +12,13 @@ const DUMPS = { folder: folderDump, postgres: postgresDump, mariadb: mariadbDump
 export interface SaveFlags {
   readonly saves?: readonly string[]
   readonly savesCommand?: string
+  readonly storagesOnly?: boolean
   readonly holdMs?: number
 }
 
-/** Returns no dump for a backup of the mesh alone. Nothing runs before `prepare`. @throws UsageError */
+/** Returns no dump unless a flag names the saves. Nothing runs before `prepare`. @throws UsageError */
 export function chooseDumps(
-  { holdMs, saves = [], savesCommand }: SaveFlags,
+  { saves = [], savesCommand }: SaveFlags,
   backup: string,
   common: Omit<DumpPlace, 'directory'>,
 ): SaveDump[] {
@@ -30,8 +31,6 @@ export function chooseDumps(
     requireText('--saves-command', savesCommand)
     return [commandDump(savesCommand, placeAt(0, 1))]
   }
-  if (saves.length === 0 && holdMs !== undefined)
-    throw new UsageError('--hold-ms goes with --saves or --saves-command')
   const dumps = saves.map((text, index) => DUMPS[kindOfPlace(text)](text, placeAt(index, saves.length)))
   const repeated = dumps.find((dump, index) => dumps.findIndex(({ from }) => from === dump.from) !== index)
   if (repeated) throw new UsageError(`--saves names ${repeated.from} twice. Give each place once`)

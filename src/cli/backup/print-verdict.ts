@@ -3,8 +3,16 @@ import type { CommandContext } from '../../terminal/context.js'
 import { plain } from '../../terminal/visible.js'
 import { ExitCode } from '../exit-codes.js'
 
-export function exitCodeOf({ saves }: Manifest): number {
-  return saves?.consistent === false ? ExitCode.failed : ExitCode.ok
+export function exitCodeOf({ saves, saves_left_out }: Manifest): number {
+  return saves?.consistent === false || saves_left_out !== undefined ? ExitCode.failed : ExitCode.ok
+}
+
+/** Says why a backup lacks the saves of its mesh. */
+export function printLeftOut({ stderr }: CommandContext, reason: string): void {
+  stderr.write(
+    `NO saves: this backup holds the storages alone, so it cannot bring any player back\n  ${plain(reason)}\n` +
+      '  Give `backup create` the saves with --saves or --saves-command, or pass --storages-only if you want none\n',
+  )
 }
 
 /** Says whether the mesh and the saves of a backup match. With `isJson`, stdout has all of it already. */

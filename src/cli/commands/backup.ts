@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { DEFAULT_HOLD_MS, MAX_HOLD_MS, MIN_HOLD_MS } from '../../admin/routes/backup.js'
 import type { Manifest } from '../../backup/manifest.js'
 import type { Restored } from '../../backup/restore.js'
@@ -10,7 +10,7 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import { nextSteps } from '../backup/next-steps.js'
-import { exitCodeOf, printVerdict } from '../backup/print-verdict.js'
+import { exitCodeOf, printLeftOut, printVerdict } from '../backup/print-verdict.js'
 import type { RestoreStorageOptions } from '../backup/restore-storage.js'
 import { UsageError } from '../errors.js'
 import {
@@ -30,10 +30,11 @@ server. It holds all shared storages and the worlds that this server hosts.
 A server with a config.json may be running or stopped, but must run for a backup with saves. One that a game embeds must
 be running, with serveAdmin. If that is stopped, copy its directory instead.
 
-With --saves, it also holds the game's saves from the same moment. All servers hold their moves until both copies are
-fixed. Repeat --saves for each database or folder that holds saves. A database is dumped whole by its own programs,
-which take the password from ~/.pgpass or PGPASSWORD, and from ~/.my.cnf or MYSQL_PWD. The exit code is 1 if the
-backup was made, but is not consistent.
+It also holds the game's saves from the same moment. All servers hold their moves until both copies are fixed. Without
+a flag, it copies the database or folder that startServer uses. For any other server, or if the mesh has several such
+places, give a --saves for each. A database is dumped whole by its own programs, which with --saves take the password
+from ~/.pgpass or PGPASSWORD, and from ~/.my.cnf or MYSQL_PWD. The exit code is 1 if the backup was made, but is not
+consistent, or lacks the saves that the mesh has.
 
   silo-mesh backup create /backups/monday --saves postgres://game@db.internal/game
 
@@ -59,7 +60,8 @@ Restore each server where it will run: give every machine the same backups, and 
 
 With --saves, the command also restores the saves of a backup, and compares them with what the backup has recorded. It
 never overwrites any. Give one --saves for each that the backup was made with, in the same order, and connect as the
-role that the games use, which will own the tables.
+role that the games use, which will own the tables. The restored mesh refuses all other saves from before the restore,
+until you run "silo-mesh saves accept --before-restore".
 
   silo-mesh backup restore /backups/monday --whole-mesh --saves postgres://game@db.internal/game_restored`
 
@@ -75,10 +77,17 @@ export function addBackup(
     .argument('<directory>')
     .option(
       '--saves <place>',
-      "the game's saves too: a postgres://, mariadb:// or mysql:// URL, or a folder (repeatable)",
+      "where the saves are: a postgres://, mariadb:// or mysql:// URL, or a folder (repeatable); default: the server's own",
       appended,
     )
     .option('--saves-command <command>', 'a shell command that copies the saves instead')
+    .addOption(
+      new Option('--storages-only', 'copy no saves, and hold no moves').conflicts([
+        'saves',
+        'savesCommand',
+        'holdMs',
+      ]),
+    )
     .option(
       '--hold-ms <ms>',
       `when a hold ends by itself; default: ${DEFAULT_HOLD_MS}`,
@@ -204,6 +213,7 @@ function describe(
   const summary = `${outcome}: ${server_id} of ${cluster_id} at ${made_at}, ${items} items in ${storages} storages${transit}`
   if (json) printJson(context.stdout, { ...manifest, ...more })
   else context.stdout.write(`${plain(summary)}\n`)
+  if (manifest.saves_left_out !== undefined) printLeftOut(context, manifest.saves_left_out)
   if (manifest.saves) printVerdict(context, manifest.saves, json === true)
   else if (elsewhere.length > 0)
     context.stderr.write(

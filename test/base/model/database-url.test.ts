@@ -1,5 +1,6 @@
 import t from 'tap'
 import { mariadbTlsOf } from '../../../src/base/model/database-url/mariadb-url.js'
+import { splitPassword } from '../../../src/base/model/database-url/password.js'
 import { mayBeHost, placeOfSaves, withoutPassword } from '../../../src/base/model/database-url/place.js'
 import { urlForLibpq, urlForPg } from '../../../src/base/model/database-url/postgres-url.js'
 
@@ -83,4 +84,17 @@ t.test('the strictest wish of a MySQL URL counts', async (t) => {
     ['ssl-mode=REQIURED', 'verify-full'],
   ])
     t.equal(mariadbTlsOf(`mysql://db/game?${query}`).mode, mode, query!)
+})
+
+t.test('no part of a password stays in the URL for a backup', async (t) => {
+  for (const [text, url, password] of [
+    ['postgres://game@db/game?sslmode=require', 'postgres://game@db/game?sslmode=require', undefined],
+    ['postgres://game:a%2Fb@db:5432/game', 'postgres://game@db:5432/game', 'a/b'],
+    ['postgres://game:a@b:c%@db/game', 'postgres://game@db/game', 'a@b:c%'],
+    ['postgres://game:a@/game?host=/run', 'postgres://game@/game?host=/run', 'a'],
+    ['postgres://game:a@db/game?password=b@c&ssl=true', 'postgres://game@db/game?ssl=true', 'b@c'],
+    ['mariadb://root:@db/game', 'mariadb://root@db/game', undefined],
+  ] as const)
+    t.strictSame(splitPassword(text), { url, ...(password && { password }) })
+  for (const cut of '/?#') t.equal(splitPassword(`postgres://game:123${cut}x@db/game`), undefined)
 })
