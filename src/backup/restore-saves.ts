@@ -85,7 +85,7 @@ export class SavesRestore {
       for (const [index, { to }] of this.loads.entries())
         if (arrivals[index]!.identities.length === 0)
           this.context.stderr.write(
-            `The saves in ${plain(to)} had no identity in the backup, so the mesh cannot refuse the store that they were copied from. Make sure that no server of this mesh uses that store, or its items are doubled.\n`,
+            `The saves in ${plain(to)} had no identity in the backup, so the mesh cannot refuse the store that they were copied from. Make sure that no server of this mesh uses that store before you accept the saves, or its items are doubled.\n`,
           )
     })
     return [...identities].map(([former, identity]) => ({ former, identity }))

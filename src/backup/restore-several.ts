@@ -61,7 +61,8 @@ export async function* restoreSeveral(
   kept.delete(nameOf(first))
   for (const backup of here) {
     const hasGroup = backup === first
-    const recovery = hasGroup && { wholeMesh, keep: [...kept], yes }
+    // The others rejoin the server that recovers the group, even if their backups know no peer.
+    const recovery = hasGroup ? { wholeMesh, keep: [...kept], yes } : { yes: true }
     const options = { dataDir: directoryOf(backup), ...recovery }
     yield { ...(await restoreBackup(context, backup.path, options)), hasGroup }
   }

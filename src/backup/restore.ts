@@ -50,6 +50,14 @@ export interface Restored {
   readonly manifest: Manifest
   readonly dataDir: string
   readonly retired: readonly string[]
+  /** Whether the mesh has saves that it refuses until an operator accepts them. */
+  readonly needsAcceptance: boolean
+}
+
+/** The saves that a restore has brought back. */
+interface RestoredSaves {
+  readonly identities: readonly NewIdentity[]
+  readonly isConsistent: boolean
 }
 
 /**
@@ -82,7 +90,9 @@ export async function restoreBackup(
     isRehearsal: rehearsal,
   })
   await saves.check()
+  if (!wholeMesh) await confirmPeers(context, backup, manifest, options)
   const retired = wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
+  let needsAcceptance = false
   await disk.makeDirectory(dataDir)
   const interruption = context.interruption()
   const stopIfInterrupted = () => {
@@ -97,8 +107,16 @@ export async function restoreBackup(
     if (rehearsal) await markRehearsal(environment, dataDir)
     await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
     stopIfInterrupted()
+    const restored = { identities, isConsistent: targets.length > 0 && manifest.saves?.consistent === true }
     if (wholeMesh)
-      await recoverMesh(environment, dataDir, manifest, retired, !options.keep?.length, identities)
+      needsAcceptance = await recoverMesh(
+        environment,
+        dataDir,
+        manifest,
+        retired,
+        !options.keep?.length,
+        restored,
+      )
     stopIfInterrupted()
     if (rehearsal) await writeRehearsalConfig(environment, backup, dataDir)
     else await copy(names.filter((name) => name === CONFIG_NAME))
@@ -111,7 +129,7 @@ export async function restoreBackup(
     interruption.release()
   }
   await removeMark(disk, dataDir)
-  return { manifest, dataDir, retired }
+  return { manifest, dataDir, retired, needsAcceptance }
 }
 
 /** No power cut may keep the mark's removal and lose an earlier change of the directory. */
@@ -139,6 +157,22 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
       usesBackend,
     }
   })
+}
+
+/** A server that is restored alone learns from its peers what the saves have seen since. @throws RefusedError */
+async function confirmPeers(
+  context: CommandContext,
+  backup: string,
+  manifest: Manifest,
+  { yes }: RestoreOptions,
+): Promise<void> {
+  if (!manifest.saves && manifest.saves_left_out === undefined) return
+  const { members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
+  if (usesBackend || members.some(({ self }) => !self)) return
+  context.stderr.write(
+    `${plain(manifest.server_id)} was the only server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
+  )
+  await confirm(context, 'Has another server joined since, and does that still run?', yes)
 }
 
 /** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
@@ -214,7 +248,7 @@ async function confirmLoss(
     stderr.write(
       `The backups of ${plain(keep.join(', '))} add the deposits and withdrawals that they hold. Anchors, capacities and transfers come from this backup alone.\n`,
     )
-  if (!(hasSaves && manifest.saves?.consistent))
+  if (!(saves && manifest.saves?.consistent))
     stderr.write(`Note that ${RESTORED_SAVES.message}. Once the server runs, ${RESTORED_SAVES.remedy}\n`)
   await confirm(context, 'Are all servers of this mesh gone for good?', yes)
   return names
@@ -239,7 +273,7 @@ async function isAnswering(
 
 /**
  * Makes the server the only voter, and retires the others. If it stays alone, it also takes over their items now.
- * Otherwise that needs the reports of the remaining servers, and follows once they run.
+ * Otherwise that needs the reports of the remaining servers, and follows once they run. Returns `Restored.needsAcceptance`.
  */
 export async function recoverMesh(
   environment: Environment,
@@ -247,8 +281,8 @@ export async function recoverMesh(
   manifest: Manifest,
   others: readonly string[],
   staysAlone: boolean,
-  identities: readonly NewIdentity[],
-): Promise<void> {
+  { identities, isConsistent }: RestoredSaves = { identities: [], isConsistent: false },
+): Promise<boolean> {
   await leaveReplica(environment, dataDir, manifest)
   const recovering = await startOffline(environment, dataDir, manifest, { recoverRaft: 'accept-data-loss' })
   try {
@@ -263,19 +297,21 @@ export async function recoverMesh(
       })
     const hasLeft = () => recovering.members.list().every(({ serverId }) => !others.includes(serverId))
     await requireRecovered(environment, 'the other servers are not retired', hasLeft)
-    if (identities.length > 0) await recovering.saves.stores.replace(identities, { timeoutMs: RECOVERY_MS })
+    const { acceptances, stores } = recovering.saves
+    const { durableState, retirements } = restoreAccess(recovering)
+    const { replica } = durableState.incarnation
+    const doSavesLoad = await acceptances.prepareRestore(replica, isConsistent, { timeoutMs: RECOVERY_MS })
+    const { recorded } = stores.memory
+    const areAllRestored = recorded.every(({ identity }) =>
+      identities.some(({ former }) => former === identity),
+    )
+    const hasSaves = recorded.length > 0 || manifest.saves !== undefined
+    if (identities.length > 0) await stores.replace(identities, { timeoutMs: RECOVERY_MS })
     // This write comes last, because it journals the commit index of the retirements. The next start would otherwise
     // wait for the retired servers.
-    const { durableState, retirements } = restoreAccess(recovering)
     const kept = recovering.members.list().flatMap(({ self, serverId }) => (self ? [] : [serverId]))
     const formerGroups = durableState.raftDisk.past.ended
-    await retirements.markRestored(
-      { replica: durableState.incarnation.replica, kept, formerGroups },
-      RECOVERY_MS,
-    )
-    // The backup of a kept server is from another moment than the saves.
-    if (staysAlone && manifest.saves?.consistent)
-      await recovering.saves.acceptances.declareConsistent({ timeoutMs: RECOVERY_MS })
+    await retirements.markRestored({ replica, kept, formerGroups }, RECOVERY_MS)
     const isDone = () => recovering.status().retiring.length === 0
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
     const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL
@@ -286,6 +322,7 @@ export async function recoverMesh(
         isDone,
         limitMs,
       )
+    return hasSaves && !(doSavesLoad && identities.length > 0 && areAllRestored)
   } finally {
     await recovering.stop()
   }

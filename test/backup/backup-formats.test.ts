@@ -8,7 +8,7 @@ import { withoutPostgres } from '../backends/sql/postgres-server.js'
 import { silo } from '../cli/harness.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
 import { ROOT } from '../project.js'
-import { GEM } from './backup-game.js'
+import { acceptSaves, GEM } from './backup-game.js'
 import { inFolder, inMariadb, inPostgres, type Place } from './backup-places.js'
 
 /**
@@ -67,6 +67,9 @@ for (const [fixture, kinds, comparison] of FIXTURES)
           }
         const node = await mesh.start('a', { dataDir, raft: RAFT })
         await node.ready
+        const needsAcceptance = way !== '--saves' || fixture.startsWith('0.6.0')
+        t.equal(/Next:.*saves accept --before-restore/s.test(stderr), needsAcceptance)
+        if (needsAcceptance) await acceptSaves(node)
         for (const [index, kind] of kinds.entries())
           t.equal(await gemsOf(node, `in-${kind}`, places[index]!), 54)
         t.equal(node.storage('vault').quantity(GEM), 30n)

@@ -43,9 +43,15 @@ export async function gemsOn(node: MeshNode, stores: SaveStores): Promise<number
   return (items[GEM] ?? 0) + Number(node.storage('vault').quantity(GEM))
 }
 
+/** What an operator does once the games use saves that the restore could not vouch for. */
+export async function acceptSaves(node: MeshNode): Promise<void> {
+  await node.ready
+  await node.saves.acceptances.acceptBeforeRestore({ timeoutMs: 60_000 })
+}
+
 /** Returns variables with which `program` is a script, in which `$real` is the installed program. */
 export function withWrapper(
-  mesh: LoopbackMesh,
+  mesh: Pick<LoopbackMesh, 'directory'>,
   program: string,
   script: string,
   given = variables,

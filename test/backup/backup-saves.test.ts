@@ -11,7 +11,7 @@ import { silo } from '../cli/harness.js'
 import { LoopbackMesh, RAFT, SECRET } from '../node/loopback-mesh.js'
 import { type Items, warningsOf } from '../saves/carrier.js'
 import { until } from '../until.js'
-import { GEM, gemsOn, HOLD, variables } from './backup-game.js'
+import { acceptSaves, GEM, gemsOn, HOLD, variables } from './backup-game.js'
 import { inFolder, inMariadb, inPostgres, type Place } from './backup-places.js'
 
 /** The copied server `a` and the server `b`, on which Ann plays. */
@@ -76,7 +76,9 @@ for (const [name, skip, open] of PLACES)
       const step = /Next:\n {2}(.*)/.exec(rehearsed.stderr)![1]!
       execFileSync('sh', ['-c', step.replace(/<[a-z ]+>/, byHand.inShell)], { env: place.variables })
       const rehearsal = await mesh.start('a', { dataDir: rehearsalDir, raft: RAFT })
-      t.equal(await gemsOn(rehearsal, byHand.stores), 64, 'after the printed step')
+      await t.rejects(gemsOn(rehearsal, byHand.stores), { code: 'SAVE_UNVERIFIABLE' })
+      await acceptSaves(rehearsal)
+      t.equal(await gemsOn(rehearsal, byHand.stores), 64, 'after the printed steps')
 
       await Promise.all([a.stop(), b.stop(), rehearsal.stop()])
       const wholeMesh = ['--whole-mesh', '--yes', '-d', dataDir, '--saves']
@@ -217,7 +219,7 @@ t.test('a backup that is not consistent says why, and its restore needs a decisi
   })
   const rehearsal = await mesh.start('a', { dataDir, raft: RAFT })
   await t.rejects(gemsOn(rehearsal, folderSaves(join(backup, 'saves'))), {
-    code: 'SAVE_OWNER_RETIRED',
+    code: 'SAVE_UNVERIFIABLE',
   })
 
   rmSync(backup, { recursive: true })
@@ -233,7 +235,7 @@ t.test('a backup that is not consistent says why, and its restore needs a decisi
   })
 })
 
-t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => {
+t.test('wrong flags hold nobody, and neither does a backup that finds no saves to copy', async (t) => {
   const mesh = new LoopbackMesh(t)
   const place = inFolder(mesh)
   const { b, create } = await game(mesh, place)
@@ -254,7 +256,7 @@ t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => 
     [['--saves', mesh.directory], /must not be inside/],
     [['--saves', ''], /is empty/],
     [['--saves', place.flag, '--saves-command', 'true'], /either/],
-    [HOLD, /goes with --saves/],
+    [['--storages-only', ...HOLD], /cannot be used with/],
   ] as const
   for (const [words, stderr] of refusals) {
     const ran = await create(words)
@@ -267,5 +269,5 @@ t.test('wrong flags hold nobody, and neither does a plain backup', async (t) => 
     exitCode: 77,
     stderr: /psql cannot be started/,
   })
-  t.match(await create([]), { exitCode: 0 })
+  t.match(await create([]), { exitCode: 1, stderr: /NO saves/ })
 })

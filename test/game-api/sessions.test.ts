@@ -1,4 +1,5 @@
 import t from 'tap'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { gameOf, type Json, move } from './virtual-game.js'
@@ -674,3 +675,51 @@ t.test(
     t.match((await mesh.passUntil(b.stop({ depart: true }))).notLeft, /player:ann may lack moves/)
   },
 )
+
+for (const release of ['1.0', 'an earlier release'])
+  t.test(`the saves from before a restore by ${release}`, async (t) => {
+    await using mesh = new TestMesh()
+    const a = await mesh.start('a', { found: true })
+    await mesh.pass(5_000)
+    const atA = playerAt(mesh, a)
+    const saved = { ...(await atA.insert(await atA.logIn(), 10)), closed: true }
+    await atA.confirm(saved, { closed: true })
+    const { durableState, retirements } = coreOf(a)
+    const { replica } = durableState.incarnation
+    if (release === '1.0') await mesh.passUntil(a.saves.acceptances.prepareRestore(replica, true, {}))
+    await mesh.passUntil(retirements.markRestored({ replica, kept: [], formerGroups: [] }, 5_000))
+
+    // This server is asked as soon as it runs, before it has the Raft log.
+    const atB = playerAt(mesh, await mesh.start('b'))
+    if (release === '1.0') {
+      const refusal = { error: { code: 'SAVE_UNVERIFIABLE', message: /--before-restore/ } }
+      t.match(await atB.load(saved), refusal)
+      t.match(await atA.load({ ...saved, claimed: true }), refusal, 'also for a game with a store')
+      await mesh.passUntil(a.saves.acceptances.acceptBeforeRestore({}))
+      await mesh.pass(1_000)
+    }
+    t.match(await atB.load(saved), { mark: /^save2:/ })
+  })
+
+t.test('a new server of a restored mesh loads no save until it has the Raft log', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a', { found: true })
+  for (const name of ['c', 'd']) await mesh.start(name)
+  await mesh.pass(30_000)
+  const atA = playerAt(mesh, a)
+  const saved = { ...(await atA.logIn()), closed: true }
+  await atA.confirm(saved, { closed: true })
+  const { durableState, retirements } = coreOf(a)
+  const { replica } = durableState.incarnation
+  await mesh.passUntil(a.saves.acceptances.prepareRestore(replica, false, {}))
+  await mesh.passUntil(retirements.markRestored({ replica, kept: [], formerGroups: [] }, 5_000))
+  await mesh.pass(1_000)
+  for (const name of ['c', 'd']) mesh.crash(name)
+  await mesh.pass(30_000)
+
+  const atB = playerAt(mesh, await mesh.start('b'))
+  await mesh.pass(60_000)
+  t.match(await atB.ask(saved), { pending: true })
+  await mesh.start('c')
+  t.match(await atB.load(saved), { error: { code: 'SAVE_UNVERIFIABLE' } })
+})

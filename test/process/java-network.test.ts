@@ -214,6 +214,7 @@ t.test(
     await east.stop()
     const returning = east.players.splice(0)
     await east.start(restored)
+    t.match(await east.ask('saves', 'accept', '--before-restore', '--yes'), /^exit 0/)
     await requireExact(east, 'in the restored backup')
     for (const name of [...returning, ...west.players, absent[0]!]) await east.admit(name)
     await east.play()

@@ -1,7 +1,8 @@
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { ItemCounts, MeshNode } from '../../src/index.js'
+import { IDENTITY_FILE } from '../../src/save-stores/identity/place.js'
 import { until } from '../until.js'
 import { logIn } from './players.js'
 import { type Build, importFrom } from './releases.js'
@@ -65,6 +66,9 @@ async function backUpAndRestore(
   )
   const restored = await servers.start(today, 'hub', { listen: LOOPBACK })
   await restored.ready
+  // The stores of 0.6.0 have no identity, so the restore cannot vouch for their saves.
+  if (!existsSync(join(pathOf('players'), IDENTITY_FILE)))
+    await restored.saves.acceptances.acceptBeforeRestore(PATIENT)
   const items: ItemCounts = {}
   const restoredStores = today.library.folderSaves(pathOf('players'))
   const session = await logIn(today, restored, restoredStores, 'ann', items)

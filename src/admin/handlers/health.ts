@@ -30,7 +30,9 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       const advice = [
         ...ofMesh,
         ...advise(facts),
-        ...(node.saves.acceptances.awaitsDecision ? [RESTORED_SAVES] : []),
+        ...(node.saves.acceptances.awaitsDecision || node.saves.acceptances.refusesSaves
+          ? [RESTORED_SAVES]
+          : []),
       ]
       return {
         ...describeHealth(facts, health),

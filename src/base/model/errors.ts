@@ -1017,7 +1017,7 @@ export class SaveOwnerRetiredError extends SiloMeshError {
   }
 }
 
-/** The save is an outdated copy, or it was left open and its server no longer knows what followed it. It can only be accepted as it is. */
+/** The save is an outdated copy, or may be newer than the backup from which the mesh was restored, or it was left open and its server no longer knows what followed it. It can only be accepted as it is. */
 export class SaveUnverifiableError extends SiloMeshError {
   readonly code = 'SAVE_UNVERIFIABLE'
   readonly retryable = false

@@ -13,7 +13,7 @@ const ONLY_FOR_REHEARSAL =
 
 /** What is left to do after a restore, in order. `backup` is given if its saves go with this restore. */
 export function nextSteps(
-  { dataDir, manifest }: Restored,
+  { dataDir, manifest, needsAcceptance }: Restored,
   { rehearsal, saves: targets }: RestoreOptions,
   hasGroup: boolean,
   backup?: string,
@@ -30,10 +30,12 @@ export function nextSteps(
   const { saves } = manifest
   const hasSaves = saves !== undefined && backup !== undefined
   const load = hasSaves && !targets ? stepsByHand(backup, saves) : []
-  const accept =
-    hasSaves && !saves.consistent
-      ? [run('saves accept --before-restore', 'once the server runs, as the backup is not consistent')]
-      : []
+  const condition = hasSaves
+    ? `and every ${game} uses the saves of this backup${saves.consistent ? '' : ', although it is not consistent'}`
+    : 'if you accept that what players have moved since the backup is doubled or lost'
+  const accept = needsAcceptance
+    ? [run('saves accept --before-restore', `once the server runs, ${condition}`)]
+    : []
   if (rehearsal)
     return [
       ...load,

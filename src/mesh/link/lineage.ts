@@ -84,7 +84,7 @@ export class Lineage {
   }
 
   /** The restores of a linked server, while this server's strong store lacks the newest of them. */
-  private get inherited(): string[] | undefined {
+  get inherited(): string[] | undefined {
     const own = restoreFeatures(this.facts.restores())
     return this.linked()
       .map(restoresIn)

@@ -70,7 +70,7 @@ export class LinkManager {
   private readonly greetings = new Set<Greeting>()
   private readonly dialler: Dialler
   private readonly admission: Admission
-  private readonly lineage: Lineage | undefined
+  readonly lineage: Lineage | undefined
   /** The features of this server's hello on each channel. */
   private readonly sentFeatures = new WeakMap<Channel, readonly string[]>()
   readonly turns: Turns

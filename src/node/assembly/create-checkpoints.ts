@@ -157,7 +157,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     mayReportStand: () => core.standingReport.mayStand,
     hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
     awaitFirstLink: (signal) => awaitFirstLink(core, signal),
-    awaitsStrongStore: () => core.standingReport.mayStand || core.freshness.isAwaited,
+    awaitsStrongStore: () =>
+      core.standingReport.mayStand || core.freshness.isAwaited || links.lineage?.inherited !== undefined,
     hasEverDeparted: (server) => view.hasEverDeparted(server),
     ...tallyParts(core),
     isLogConfirmed: () => isLogConfirmed(core),

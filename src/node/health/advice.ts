@@ -14,7 +14,8 @@ const MAX_GROUPS_NAMED = 10
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',
-  message: 'after a restore of the whole mesh, saves that were not closed cleanly before it may be refused',
+  message:
+    'after a restore of the whole mesh, the saves from before it are refused, unless it has restored their store too',
   remedy:
     '`silo-mesh saves accept --before-restore` lets them load as they are. If a save is newer than the backup, even a closed one, ' +
     'what its player took in between is doubled and what they put in is lost. For an older save it is the reverse.',

@@ -1,5 +1,5 @@
 import { checkServerId } from '../../base/model/checks.js'
-import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
+import { NotFoundError, OverloadedError, SaveUnverifiableError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Clock } from '../../base/ports/environment.js'
 import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
@@ -14,6 +14,8 @@ const VALID_MS = 7 * 24 * 60 * 60 * 1000
 const RESTORE_KEY = 'accepted-restore'
 /** Names the latest restore whose backup was made together with the saves. */
 const CONSISTENT_KEY = 'consistent-restore'
+/** Names the latest restore until an operator accepts the saves from before it. Restores of earlier releases have not written it. */
+const UNDECIDED_KEY = 'undecided-restore'
 const PREFIX = 'accepted-save/'
 /** Takes the place of a scope, whose key begins with `player:` or `world:`. */
 const ALL_OF_SERVER = 'server:'
@@ -35,6 +37,7 @@ interface Acceptance {
  */
 export class Acceptances {
   private isPublishingCutoff = false
+  private hasRefusedSave = false
 
   constructor(
     private readonly store: StrongStore,
@@ -51,6 +54,16 @@ export class Acceptances {
     return restore !== undefined && this.read<string>(RESTORE_KEY) !== restore
   }
 
+  /** Whether `requireOfRestoredMesh` has refused a save on this server, and still would. */
+  get refusesSaves(): boolean {
+    return this.hasRefusedSave && this.undecidedRestore !== undefined
+  }
+
+  private get undecidedRestore(): string | undefined {
+    const restore = this.parts.latestRestore()
+    return restore !== undefined && this.read<string>(UNDECIDED_KEY) === restore ? restore : undefined
+  }
+
   /** @throws NotFoundError, and what a write of the strong store throws */
   async acceptBeforeRestore(options: StrongOptions): Promise<void> {
     await this.store.barrier(options)
@@ -59,13 +72,42 @@ export class Acceptances {
       throw new NotFoundError(
         'this mesh was never restored with --whole-mesh: accept saves by their player, world or server',
       )
-    await this.write(RESTORE_KEY, restore, options)
+    await this.write(RESTORE_KEY, restore, options, [UNDECIDED_KEY])
   }
 
-  /** Declares that the saves from before the latest restore match the storages. @throws as `acceptBeforeRestore` */
-  async declareConsistent(options: StrongOptions): Promise<void> {
-    await this.acceptBeforeRestore(options)
-    await this.write(CONSISTENT_KEY, this.parts.latestRestore()!, options)
+  /**
+   * Prepares a restore of the whole mesh. It precedes the record of that restore, so that no server knows one without the
+   * other. `hasSaves` says that the saves of a consistent backup were restored too. Returns whether those will load.
+   * @throws what a write of the strong store throws
+   */
+  async prepareRestore(restore: string, hasSaves: boolean, options: StrongOptions): Promise<boolean> {
+    await this.store.barrier(options)
+    // The backup may hold saves that its own mesh was still refusing.
+    const isConsistent = hasSaves && !(this.undecidedRestore !== undefined && this.awaitsDecision)
+    // Nobody who made these decisions knew of the saves that followed the backup.
+    const former = this.store.list(PREFIX).map(({ key }) => key)
+    do await this.write(UNDECIDED_KEY, restore, options, former.splice(0, REMOVED_AT_ONCE))
+    while (former.length > 0)
+    if (isConsistent) for (const key of [RESTORE_KEY, CONSISTENT_KEY]) await this.write(key, restore, options)
+    return isConsistent
+  }
+
+  /**
+   * Refuses a save that the former mesh may have written after the backup from which this one was restored (invariant F13).
+   * No mark tells on which side of the backup it was made, so only a store that the restore has filled vouches for its saves.
+   * @throws SaveUnverifiableError unless an operator has accepted the save
+   */
+  requireOfRestoredMesh(mark: MarkFacts, text: string, isInRestoredStore: () => boolean): void {
+    const restore = this.undecidedRestore
+    if (restore === undefined || !predatesRestore(mark, restore)) return
+    if (this.isOfConsistentBackup(mark) && isInRestoredStore()) return
+    this.bind(mark)
+    if (this.coversWithoutRestore(mark, false)) return
+    this.hasRefusedSave = true
+    throw new SaveUnverifiableError(
+      { scope: mark.scope, serverId: parseMark(mark.text)!.serverId, mark: text },
+      'it is from before the restore of the whole mesh, and may be newer than the backup. Once every game uses the saves of that backup, run `silo-mesh saves accept --before-restore`',
+    )
   }
 
   /** Whether the mark is that of a save which was restored together with the mesh, so that no move has followed it. */
@@ -110,16 +152,25 @@ export class Acceptances {
 
   /** Whether any acceptance applies to the save. Accepting all saves of a server does not cover a known outdated copy. */
   covers(mark: MarkFacts, { isOutdated = false } = {}): boolean {
+    if (this.coversWithoutRestore(mark, isOutdated)) return true
+    const restore = this.parts.latestRestore()
+    return restore !== undefined && !this.awaitsDecision && predatesRestore(mark, restore)
+  }
+
+  private coversWithoutRestore(mark: MarkFacts, isOutdated: boolean): boolean {
     if (!isOutdated && this.valid(PREFIX + ALL_OF_SERVER + parseMark(mark.text)?.serverId)) return true
     if (this.isOfRestoredStore(mark)) return true
-    const restore = this.parts.latestRestore()
-    if (restore !== undefined && !this.awaitsDecision && predatesRestore(mark, restore)) return true
     const single = this.valid(PREFIX + mark.scope)
     return single !== undefined && (single.mark ?? mark.text) === mark.text
   }
 
   /** Returns whether the save may load, and binds an acceptance of its scope to it. */
   use(mark: MarkFacts, { isOutdated = false } = {}): boolean {
+    this.bind(mark)
+    return this.covers(mark, { isOutdated })
+  }
+
+  private bind(mark: MarkFacts): void {
     const key = PREFIX + mark.scope
     const single = this.valid(key)
     // A login does not wait for a majority. Without one, the acceptance stays unbound until it expires.
@@ -130,7 +181,6 @@ export class Acceptances {
           'the acceptance of a save is not used up, and covers any save of that scope until it expires',
         ),
       )
-    return this.covers(mark, { isOutdated })
   }
 
   /**

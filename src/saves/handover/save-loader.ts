@@ -60,7 +60,9 @@ export interface LoadedSave {
   readonly isTakeOver: boolean
 }
 
-interface LoadingGame extends Pick<GameCallbacks, 'read' | 'stopped'> {
+interface LoadingGame
+  extends Pick<GameCallbacks, 'read' | 'stopped'>,
+    Partial<Pick<GameCallbacks, 'stores'>> {
   /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
   confirmWanted?(): Promise<void>
   readonly swapMark?: SwapMark | undefined
@@ -119,6 +121,7 @@ export class SaveLoader {
       this.parts.owners.sawStored(this.scope, mark)
       // This precedes the handover, so that a login which cannot succeed ends no session.
       requireReadable(stored?.state, this.scope, this.options)
+      if (mark) this.requireOfRestoredMesh(mark)
       const facts = takeOverFactsOf(stored?.state, this.scope)
       const carried = facts.carried.filter(({ owner }) => owner !== serverId)
       const usesTakeOver = facts.mayBeTakenOver && takeOverAfterMs !== undefined
@@ -155,6 +158,15 @@ export class SaveLoader {
       if (isTakeOver) carried.push(mark)
       return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
     }
+  }
+
+  /** @throws SaveUnverifiableError */
+  private requireOfRestoredMesh(mark: SaveMark): void {
+    const { acceptances, stores } = this.parts
+    if (isAcceptedBy(this.options.accept, mark)) return
+    acceptances.requireOfRestoredMesh(mark.checkpoint, mark.text, () =>
+      stores.restored.includes(this.game.stores?.[0]?.identity ?? ''),
+    )
   }
 
   /**

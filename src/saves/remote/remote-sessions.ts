@@ -305,6 +305,11 @@ export class RemoteSessions {
     if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore() || !this.parts.hasMetMesh())
       return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
+    if (mark && !options.accept) {
+      const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint
+      // The store of such a game has no identity, so it may be the former one whatever was restored.
+      this.parts.acceptances.requireOfRestoredMesh(checkpoint, mark.text, () => false)
+    }
     // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
     if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)
     const { numbers, outdated } = this.parts

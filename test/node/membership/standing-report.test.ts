@@ -214,7 +214,7 @@ t.test('a restore of the mesh deletes the reports of the servers that it keeps',
   mesh.crash('keeper')
   const { environment } = coreOf(await mesh.start('keeper', { dataDir: '/helper', peers: [] }))
   const manifest = { cluster_id: 'test', server_id: 'keeper' } as Parameters<typeof recoverMesh>[2]
-  await mesh.passUntil(recoverMesh(environment, '/monday', manifest, [], false, []))
+  await mesh.passUntil(recoverMesh(environment, '/monday', manifest, [], false))
   mesh.crash('keeper')
   const restored = await mesh.start('keeper', { keeper: true, dataDir: '/monday' })
   const stored = loggedState(coreOf(restored).durableState.raftDisk)

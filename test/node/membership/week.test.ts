@@ -97,9 +97,16 @@ t.test(
       const helper = await mesh.start('lobby', { dataDir: '/helper', peers: [] })
       const manifest = { cluster_id: 'test', server_id: 'lobby', saves: { consistent: true } } as Manifest
       const others = ['hub', 'spawn', 'weekend']
-      await mesh.passUntil(recoverMesh(coreOf(helper).environment, `/${day}`, manifest, others, true, []))
+      await mesh.passUntil(
+        recoverMesh(coreOf(helper).environment, `/${day}`, manifest, others, true, {
+          identities: [],
+          isConsistent: true,
+        }),
+      )
       mesh.crash('lobby')
       const lobby = await mesh.ready('lobby', { ...KEEPER, dataDir: `/${day}` })
+      // These slots have no identity.
+      await mesh.passUntil(lobby.saves.acceptances.acceptBeforeRestore({}))
       const restored: number[] = []
       for (const [player, save] of saves) {
         const items: Record<string, number> = {}

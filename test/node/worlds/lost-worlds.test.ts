@@ -189,7 +189,7 @@ t.test('it keeps nothing of a world that a restored mesh has', async (t) => {
   for (const server of ['host', 'keeper']) mesh.crash(server)
   const { environment } = coreOf(await mesh.start('keeper', { dataDir: '/helper', peers: [] }))
   const identity = { cluster_id: 'test', server_id: 'keeper' } as Parameters<typeof recoverMesh>[2]
-  await mesh.passUntil(recoverMesh(environment, '/backup', identity, ['host'], true, []))
+  await mesh.passUntil(recoverMesh(environment, '/backup', identity, ['host'], true))
   mesh.crash('keeper')
   await mesh.ready('keeper', { keeper: true, dataDir: '/backup', worlds: ['nether'] })
   const { kept, node } = await comeBack()
