@@ -24,6 +24,7 @@ import { leaseMutants } from './leases.js'
 import { ledgerMutants } from './ledger.js'
 import { loneServerMutants } from './lone-servers.js'
 import { longLivesMutants } from './long-lives.js'
+import { lostDiskMutants } from './lost-disks.js'
 import type { Mutant } from './mutant.js'
 import { olderCopyMutants } from './older-copies.js'
 import { rationingMutants } from './rationing.js'
@@ -84,6 +85,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...checkpointMutants,
   ...saveMutants,
   ...takeOverMutants,
+  ...lostDiskMutants,
   ...backupMutants,
   ...dealMutants,
   ...botchedDealMutants,

@@ -1,4 +1,8 @@
-import { OutcomeUnknownError, SaveUnverifiableError } from '../../src/base/model/errors.js'
+import {
+  InsufficientQuantityError,
+  OutcomeUnknownError,
+  SaveUnverifiableError,
+} from '../../src/base/model/errors.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { unwrapState } from '../../src/saves/core/save-envelope.js'
@@ -164,7 +168,14 @@ export class FairVisit {
 
   /** Only a provisional withdrawal gets at a sword whose insertion is not saved, and so can leave somebody owing it. */
   private snatch(node: MeshNode, { scope }: SaveSession, item: string): void {
-    node.storage(STALL).withdrawNow(item, 1, { scope, mode: 'optimistic' })
+    try {
+      node.storage(STALL).withdrawNow(item, 1, { scope, mode: 'optimistic' })
+    } catch (error) {
+      // The rights of a lost disk are out of everybody's reach until its successor has taken them over.
+      const isStranded = error instanceof InsufficientQuantityError && error.attainable < error.visible
+      if (isStranded && this.run.options.lostDisk) return
+      throw error
+    }
     this.items[item] = (this.items[item] ?? 0) + 1
   }
 

@@ -4,6 +4,7 @@ import type { Logger } from '../base/model/logger.js'
 import type { Limit } from '../base/util/deadline.js'
 import type { Pacer } from '../base/util/pacer.js'
 import type { Beat } from '../durable/commit/beat.js'
+import { SHARED_PARTITION } from '../durable/commit/partitions.js'
 import type { DiskWatch } from '../durable/health/disk-watch.js'
 import type { CheckpointParts } from '../items/checkpoints/checkpoint-parts.js'
 import type { MoveGate } from '../items/gate/move-gate.js'
@@ -103,10 +104,10 @@ export interface SaveParts extends CheckpointParts {
   readonly isLogConfirmed: () => Promise<boolean>
   readonly membershipOf: (server: string) => Membership
   /**
-   * Resolves when a peer holds this server's writes so far in a partition, or the time is up. It does not wait if no other
+   * Resolves with true when a peer holds this server's writes so far in a partition, or with false when the time is up. It does not wait if no other
    * host is linked, and never rejects. A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
    */
-  readonly replicated: (partition: string, timeoutMs: number, inBeat: boolean) => Promise<void>
+  readonly replicated: (partition: string, timeoutMs: number, inBeat: boolean) => Promise<boolean>
   /**
    * Only on a disposable server: resolves when a lasting server durably holds all that this one has written or merged.
    * @throws NoLastingServerError, AbortedError
@@ -122,5 +123,11 @@ export async function movesReplicated(
   inBeat = false,
 ): Promise<void> {
   const partitions = new Set(log.since(scope, { at: 0 }).map(({ partition }) => partition))
-  await Promise.all([...partitions].map((partition) => replicated(partition, timeoutMs, inBeat)))
+  // Without the header, nobody could tell that a save of this server has had no moves.
+  const header = log.tallies?.unconfirmedHeader
+  if (header) partitions.add(SHARED_PARTITION)
+  const arrived = await Promise.all(
+    [...partitions].map((partition) => replicated(partition, timeoutMs, inBeat)),
+  )
+  if (header && arrived.every(Boolean)) header.isConfirmed = true
 }

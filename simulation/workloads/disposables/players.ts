@@ -48,7 +48,7 @@ export class Players {
     })
   }
 
-  /** Only the moves that a disposable server has left unsaved may have doubled or lost an item. */
+  /** Every item exists once, whatever the disposable servers have left unsaved. */
   miscount(node: MeshNode): string | undefined {
     const stocks = this.market.run.places.flatMap((place) => [
       ...this.market.run.storage(node, place).visibleItems(),
@@ -59,12 +59,9 @@ export class Players {
       amounts.push(...Object.entries(items))
       for (const { amount, text } of debts) amounts.push([text, Number(amount)])
     }
-    const unsaved = this.market.visits.flatMap((visit) => (visit.isOnDisposable ? visit.unsaved : []))
     for (const item of this.players.flatMap(({ kit }) => Object.keys(kit))) {
-      const surplus = amounts.reduce((sum, [each, amount]) => sum + (each === item ? amount : 0), -1)
-      const excuses = unsaved.filter((move) => move.item === item && move.surplus === Math.sign(surplus))
-      if (Math.abs(surplus) > excuses.length)
-        return `there are ${1 + surplus} of ${item}, and ${excuses.length} unsaved moves to explain that`
+      const count = amounts.reduce((sum, [each, amount]) => sum + (each === item ? amount : 0), 0)
+      if (count !== 1) return `there are ${count} of ${item}`
     }
     return undefined
   }

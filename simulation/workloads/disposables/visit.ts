@@ -1,6 +1,7 @@
 import { ConflictError, SaveCallbackError } from '../../../src/base/model/errors.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { scopeKey } from '../../../src/durable/checkpoints/scope.js'
+import type { SaveReconciliation } from '../../../src/index.js'
 import type { StopReport } from '../../../src/node/lifecycle/shut-down.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { unwrapState } from '../../../src/saves/core/save-envelope.js'
@@ -42,12 +43,12 @@ interface Belongings {
 
 export interface Player {
   readonly name: string
-  /** Each item exists once, so that one unsaved move excuses no other. */
+  /** Each item exists once, so that no miscount hides another. */
   readonly kit: ItemCounts
   stored: StoredSave<Belongings> | undefined
 }
 
-/** A move of one item. If it lasts unsaved, an insertion doubles its item, and a take loses it. */
+/** A move of one item. Until an unsaved one is undone or corrected, an insertion counts its item twice, and a take not at all. */
 export interface Move {
   readonly item: string
   surplus: number
@@ -110,8 +111,8 @@ export class Visit {
     return !this.market.run.members.includes(this.server)
   }
 
-  /** The moves that may have doubled or lost an item. Of those that no store has got, an undo can fail only for an insertion. */
-  get unsaved(): readonly Move[] {
+  /** The moves that may need a correction. Of those that no store has got, an undo can fail only for an insertion. */
+  private get unsaved(): readonly Move[] {
     const { isNamed, moves, savedMoves, sentMoves } = this
     if (isNamed === false) return []
     return moves.filter(
@@ -170,8 +171,24 @@ export class Visit {
         takeOverAfterMs: 300,
         takeOverSilentAfterMs: 2_000,
         timeoutMs: 3_000,
+        onReconciled: (report) => this.checkCorrections(report),
       },
     )
+  }
+
+  /** A server that stops in good order undoes what it can, so that the storages need not wait for the player's return. */
+  private checkCorrections({ corrections, serverId }: SaveReconciliation): void {
+    const { run, visits } = this.market
+    const there = visits.filter(({ player, server }) => player === this.player && server.name === serverId)
+    if (!there.some(({ isOnDisposable }) => isOnDisposable)) return
+    const unsaved = there.flatMap((visit) => visit.unsaved)
+    for (const { amount, text } of corrections)
+      if (!unsaved.some(({ item, surplus }) => item === text && surplus === -Math.sign(Number(amount))))
+        run.fail(
+          'F12',
+          `${serverId} has left a move of ${text} that it could have undone`,
+          this.server.number,
+        )
   }
 
   private async move(node: MeshNode, session: SaveSession): Promise<void> {

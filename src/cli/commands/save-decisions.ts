@@ -79,17 +79,17 @@ function acceptanceOf(context: CommandContext, options: SaveOptions) {
     return {
       send: () => ask(context, options, 'saves_accept_store', limit, timeoutMs),
       outcome:
-        'all saves made until now will be accepted for a week; copies that become outdated from now on will not',
+        'all saves made until now will be accepted for 30 days; copies that become outdated from now on will not',
     }
   if (server !== undefined)
     return {
       send: () => ask(context, options, 'saves_accept_server', { ...limit, server_id: server }, timeoutMs),
-      outcome: `all saves of the server with the exact name ${server} will be accepted for a week, except outdated copies, which need --restored-store`,
+      outcome: `all saves of the server with the exact name ${server} will be accepted for 30 days, except outdated copies, which need --restored-store`,
     }
   const save = saveOf(options, '--player, --world, --server, --restored-store or --before-restore')
   return {
     send: () => ask(context, options, 'save_accept', { ...limit, ...save }, timeoutMs),
-    outcome: `one save of the ${save.kind} with the exact id ${save.id} will be accepted within a week`,
+    outcome: `one save of the ${save.kind} with the exact id ${save.id} will be accepted within 30 days`,
   }
 }
 

@@ -65,17 +65,29 @@ interface SlotsOfScope {
   readonly open: Map<string, Slot>
 }
 
+interface WrittenHeader {
+  readonly pool: Pool
+  readonly worlds: Set<string>
+  readonly atMs: number
+  /** Set once a peer holds it. */
+  isConfirmed: boolean
+}
+
 export class MoveTallies {
   /** A slot returns to its pool when the scope keeps none of its marks, and a scope goes with its last slot. */
   private readonly used = new Map<string, SlotsOfScope>()
   private readonly pools = new WeakMap<Partition, Pool>()
   private readonly tags = new WeakMap<Mark, number>()
-  private header: { readonly pool: Pool; readonly worlds: Set<string>; readonly atMs: number } | undefined
+  private header: WrittenHeader | undefined
 
   constructor(
     private readonly log: TalliedLog,
     private readonly ports: TallyPorts,
   ) {}
+
+  get unconfirmedHeader(): Pick<WrittenHeader, 'isConfirmed'> | undefined {
+    return this.header?.isConfirmed === false ? this.header : undefined
+  }
 
   /** Tells the mesh that a mark which no tally names has no move after it. The header lists a world before its first tally. */
   announce(world?: string): void {
@@ -89,7 +101,7 @@ export class MoveTallies {
       : [...headersIn(pool.partition)].filter(({ namespace }) => namespace === pool.namespace)
     const worlds = known?.worlds ?? new Set(own.flatMap((each) => each.worlds))
     if (world !== undefined) worlds.add(world)
-    this.header = { pool, worlds, atMs }
+    this.header = { pool, worlds, atMs, isConfirmed: false }
     this.writeAlone(pool, HEADER, [this.expiry(), serverId, ...worlds])
   }
 

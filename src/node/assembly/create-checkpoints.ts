@@ -145,12 +145,17 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
-      if (!partition || !hasPeer) return
+      if (!partition || !hasPeer) return false
       const group = inBeat ? durableState.committer.groupOfDurable(partition) : core.groupOf(partition)
       const resumePatience = inBeat ? undefined : gossip.replicator.patience.suspend()
       // A peer that is slow must not keep a player from saving.
-      await core.consistency.waiters.reach(group.numbered, 'ANY', { timeoutMs }).catch(() => undefined)
-      resumePatience?.()
+      const reached = core.consistency.waiters.reach(group.numbered, 'ANY', { timeoutMs })
+      return reached
+        .then(
+          () => true,
+          () => false,
+        )
+        .finally(resumePatience)
     },
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),

@@ -83,7 +83,7 @@ export interface StopReport {
   /** The players and worlds whose last save is not stored. They lose what has happened since their previous one. */
   readonly unsaved: readonly CheckpointScope[]
   /**
-   * On a disposable server, set if it could not undo all unsaved moves: the players and worlds whose items may stay doubled or lost.
+   * On a disposable server, set if it could not undo all unsaved moves: the players and worlds whose saves the next load corrects.
    * Those moves are in a write that may still land, or their items have gone elsewhere.
    */
   readonly notUndone?: readonly CheckpointScope[]

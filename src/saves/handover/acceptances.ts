@@ -6,11 +6,13 @@ import type { StrongOptions, StrongStore } from '../../consensus/group/strong-st
 import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
+import { NUMBER_KEPT_MS } from '../core/save-number.js'
 
 /** The most single saves that are accepted at once. Each new one removes some that have expired. */
 const MAX_ACCEPTED = 4_096
 const REMOVED_AT_ONCE = 100
-const VALID_MS = 7 * 24 * 60 * 60 * 1000
+/** The time of a decision is stored with this added, since 0.10.0 reads it as the end of the acceptance. */
+const STAMP_AHEAD_MS = 7 * 24 * 60 * 60 * 1000
 const RESTORE_KEY = 'accepted-restore'
 /** Names the latest restore whose backup was made together with the saves. */
 const CONSISTENT_KEY = 'consistent-restore'
@@ -145,9 +147,9 @@ export class Acceptances {
     const expired = keys.filter((key) => !this.valid(key)).slice(0, REMOVED_AT_ONCE)
     if (keys.length - expired.length >= MAX_ACCEPTED)
       throw new OverloadedError(
-        `${MAX_ACCEPTED} saves were accepted within a week, and no more are remembered`,
+        `${MAX_ACCEPTED} saves were accepted within 30 days, and no more are remembered`,
       )
-    await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + VALID_MS }, options, expired)
+    await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + STAMP_AHEAD_MS }, options, expired)
   }
 
   /** Whether any acceptance applies to the save. Accepting all saves of a server does not cover a known outdated copy. */
@@ -213,7 +215,7 @@ export class Acceptances {
   private ownCutoff(decision: Acceptance): number {
     const { runningTime, serverId } = this.parts
     const published = this.publishedCutoff(serverId, decision)
-    const ageMs = Math.max(0, this.clock.wallMs() - (decision.untilMs - VALID_MS))
+    const ageMs = Math.max(0, this.clock.wallMs() - decidedMs(decision))
     const [nowMs, sinceStartMs] = [runningTime.nowMs(), runningTime.sinceStartMs()]
     if (ageMs < sinceStartMs) return published ?? Math.floor(nowMs - ageMs)
     return Math.min(published ?? nowMs, Math.ceil(nowMs - sinceStartMs) - 1)
@@ -244,7 +246,7 @@ export class Acceptances {
 
   private valid(key: string): Acceptance | undefined {
     const found = this.read<Acceptance>(key)
-    return found && found.untilMs > this.clock.wallMs() ? found : undefined
+    return found && decidedMs(found) + NUMBER_KEPT_MS > this.clock.wallMs() ? found : undefined
   }
 
   private read<Value>(key: string): Value | undefined {
@@ -262,4 +264,8 @@ export class Acceptances {
     const deletes = removed.map((each) => ({ kind: 'delete', key: each }) as const)
     await this.store.transact({ comparisons: [], success: [put, ...deletes] }, options)
   }
+}
+
+function decidedMs({ untilMs }: Acceptance): number {
+  return untilMs - STAMP_AHEAD_MS
 }

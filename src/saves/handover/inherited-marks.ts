@@ -64,13 +64,14 @@ export class InheritedMarks {
 
   /**
    * Reconciles the carried marks in the background, which is safe once a stored save has fenced their owners. The promise
-   * gives owners that are back a moment, so that the player cannot spend what is about to be corrected.
+   * gives a moment to owners that are back, and to the tallies of those that are gone, so that the player cannot spend what is about to be corrected.
    */
   async reconcile(justTakenOver: SaveMark | undefined): Promise<void> {
-    const { host, linkTo } = this.parts
+    const { host, linkTo, membershipOf } = this.parts
     const expected = this.carried.flatMap((mark) => {
       const reconciling = this.reconcileOne(mark)
-      return mark !== justTakenOver && linkTo(mark.owner) ? [reconciling] : []
+      const isAnswered = linkTo(mark.owner) || membershipOf(mark.owner) === 'departed'
+      return mark !== justTakenOver && isAnswered ? [reconciling] : []
     })
     if (expected.length === 0) return
     await new Promise((resolve) => {

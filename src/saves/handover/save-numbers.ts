@@ -2,7 +2,9 @@
  * Tells every server how many sessions each save has had, so that any of them can tell an older copy (invariant U20). A save's *number* counts the
  * sessions of one *line*, which begins with the first of them, and again whenever an older copy has been accepted.
  *
- *     cell: key = a hash of the scope, value = [expiry, line, number]
+ *     cell: key = a hash of the scope, value = [expiry, line, number, minute]
+ *
+ * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
  */
 
 import { contentHash } from '../../base/util/content-hash.js'
@@ -13,6 +15,7 @@ import type { SaveParts } from '../save-parts.js'
 
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
 const MAX_NUMBERED_SAVES = 500_000
+const MINUTE_MS = 60_000
 
 export class SaveNumbers {
   private hasWarned = false
@@ -36,7 +39,12 @@ export class SaveNumbers {
       return
     }
     const expiresAtMs = Math.ceil(runningTime.nowMs()) + NUMBER_KEPT_MS
-    shared.own.setObject(shared.table.entry(namespace, key), [expiresAtMs, line, number])
+    shared.own.setObject(shared.table.entry(namespace, key), [
+      expiresAtMs,
+      line,
+      number,
+      Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
+    ])
     host.groupOf(shared)
   }
 
@@ -49,7 +57,10 @@ export class SaveNumbers {
       own.pendingObject(entry),
       ...[...table.cellsOf(entry)].map((row) => table.objectValue(row)),
     ]
-    return values.flatMap((value) => (value ? { line: value[1] as string, number: value[2] as number } : []))
+    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
+    return values.flatMap((value) =>
+      value && (value[3] as number) > oldest ? { line: value[1] as string, number: value[2] as number } : [],
+    )
   }
 }
 

@@ -96,7 +96,7 @@ export class SavesStop {
       if (keys.length === 0) return
       alert(
         { scopes: keys },
-        `this disposable server stops with moves of ${firstFew(keys)} that it could not undo. Unless their last writes have landed, those items stay doubled or lost`,
+        `this disposable server stops with moves of ${firstFew(keys)} that it could not undo. The next load of those saves corrects them`,
       )
     }
     if (!undoing) return void report()
@@ -114,7 +114,7 @@ export class SavesStop {
     return [...new Set([...open, ...this.undoneOnlyHere])]
   }
 
-  /** Only this server can undo a move that no stored save contains, so it must not leave with one. */
+  /** Only this server can undo a move that no stored save contains. Others could merely correct the save, and only once it is loaded. */
   whyNotLeave(): string | undefined {
     if (!this.parts.hasDisk) return undefined
     const keys = this.notUndone().filter((key) => !this.givenUp.has(key))
@@ -143,7 +143,7 @@ export class SavesStop {
     if (keys.length === 0) return
     this.parts.alert(
       { count: keys.length },
-      `this server leaves with saves that only it could reconcile, so their unsaved moves stay doubled or lost, and without take-over they need the option accept: ${firstFew(keys)}`,
+      `this server leaves with saves that only it could reconcile, so their unsaved moves stay in the storages, and the next load corrects those saves: ${firstFew(keys)}`,
     )
   }
 
