@@ -5,7 +5,7 @@ import { LoopbackMesh as RealMesh } from '../node/loopback-mesh.js'
 import { Login, SaveFile } from './player.js'
 
 t.test(
-  'a server that was restored from a backup does not vouch for a save that the backup knows',
+  'a server that was restored from a backup corrects a save by the moves that the backup lacks too',
   async (t) => {
     const mesh = new RealMesh(t)
     const hub = await mesh.start('hub')
@@ -28,7 +28,7 @@ t.test(
     cpSync(`${data}.backup`, data, { recursive: true })
     game = await mesh.start('game', options)
     const patient = { timeoutMs: 120_000 }
-    await t.rejects(new Login(hub, file).open(patient), { code: 'SAVE_UNVERIFIABLE', serverId: 'game' })
-    t.equal(file.diamonds, 64)
+    await new Login(hub, file).open(patient)
+    t.equal(file.diamonds, 64 - 11)
   },
 )

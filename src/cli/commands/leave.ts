@@ -18,9 +18,9 @@ It first reconciles the saves that were left open earlier, if the game has lent 
 if one with unsaved moves remains, if a game cannot be asked to close its sessions, or if a world would be left to servers without a
 lasting disk. See \`silo-mesh saves --help\`.`
 
-const SAVES = `A save that was not closed cleanly can only be loaded with the help of the server that wrote it. Once that server has
-left or is retired, such a save loads as it is, or has to be accepted if the game has no take-over, and items may be doubled
-or lost. A departure opens and closes such saves if the game has lent them, which startServer does, and lendStore in Java.
+const SAVES = `A save that was not closed cleanly is reconciled by the server that wrote it, which undoes its unsaved moves. Once that server has
+left or is retired, those moves stay in the storages, and the next load corrects the save, which can leave a player in debt.
+A departure opens and closes such saves if the game has lent them, which startServer does, and lendStore in Java.
 Otherwise let the game do that on this server first. A departure also closes the open sessions of Node.js and Java games.`
 
 interface LeaveOptions extends CommonOptions {
@@ -69,8 +69,8 @@ function riskToSaves(stranded: readonly Given<'saves'>[], remedy: string | undef
     ? 'Their game cannot be asked to close its sessions, so make sure that it has stopped'
     : (remedy ?? 'See `silo-mesh saves --help`')
   return [
-    `only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, they ` +
-      `load as they are, or have to be accepted if the game has no take-over, and items may be doubled or lost. ${plain(advice)}.`,
+    `only this server can reconcile ${stranded.length} of the game's saves (${names}). After it has left, their ` +
+      `unsaved moves stay in the storages. Those items are doubled or lost until the saves are loaded and corrected, and for good if a player cannot pay. ${plain(advice)}.`,
   ]
 }
 
@@ -100,7 +100,7 @@ async function leave(context: CommandContext, options: LeaveOptions): Promise<vo
   const done = await ask(context, options, 'leave', input, DEPARTURE_GRACE_MS)
   if (done.unreconciled_saves !== undefined)
     context.stderr.write(
-      `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which nobody can reconcile any more\n`,
+      `warning: it has left with ${done.unreconciled_saves} of the game's saves not closed cleanly, which their next load corrects\n`,
     )
   if (done.lost_lines !== undefined)
     context.stderr.write(

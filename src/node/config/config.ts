@@ -61,7 +61,7 @@ export interface MeshNodeOptions {
   readonly disposable?: boolean
   /**
    * The silence after which a `disposable` server is retired. Keep it above `takeOverSilentAfterMs`. If it is too low, a server
-   * that only lags is retired, and its players' unsaved moves stay doubled or lost. Default 120,000.
+   * that only lags is retired, which ends its sessions. Default 120,000.
    */
   readonly retireAfterMs?: number
   /**

@@ -237,7 +237,7 @@ export const NODE_OPTIONS = {
     unit: 'ms',
     inFile: true,
     meaning: 'the silence after which the mesh retires this server if it is disposable',
-    tooLow: "a server that only lags is retired, and its players' unsaved moves stay doubled or lost",
+    tooLow: 'a server that only lags is retired, which ends its sessions',
   },
   holdAllWrites: {
     schema: v.boolean(),

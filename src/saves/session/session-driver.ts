@@ -233,7 +233,8 @@ export class SessionDriver
     this.step('saved')
     if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
     // Servers that each have saves of their own may have begun with copies of one.
-    if (options.onlyMeshStore) parts.numbers.record(key, this.snapshots.notes.number!)
+    const { number } = this.snapshots.notes
+    if (options.onlyMeshStore && number) parts.numbers.record(key, number)
     parts.log.fence.lift(key, this)
     this.schedule.start()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)

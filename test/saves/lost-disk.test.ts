@@ -1,0 +1,199 @@
+// The count after a server has lost its undo log with its disk (U19).
+
+import t, { type Test } from 'tap'
+import { tagOf, tallyFromValue, tallyToValue } from '../../src/durable/checkpoints/tally-cells.js'
+import type { MeshNode } from '../../src/index.js'
+import { TestMesh } from '../../src/testing.js'
+import { gameOf, type Json, move } from '../game-api/virtual-game.js'
+
+const GEM = 'minecraft:gem'
+const ORE = 'minecraft:ore'
+const BOOK = `minecraft:book[custom_data={pages:"${'long '.repeat(600)}"}]`
+type Counts = Record<string, number>
+
+const GAME = {
+  player: {
+    create: () => ({ bag: { [GEM]: 100 } as Counts }),
+    inventory: (hero: { bag: Counts }) => hero.bag,
+  },
+  chunk: {
+    create: () => ({ chest: { [GEM]: 100 } as Counts }),
+    inventories: (boxes: { chest: Counts }) => boxes,
+  },
+}
+
+/** Two keepers with 100 ore in the vault, and two game servers. The one called `next` does not host the world `far`. */
+async function network(t: Test, kind: 'game' | 'disposable' = 'game') {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const until = mesh.passUntil.bind(mesh)
+  const far = { worlds: ['far'] }
+  const keeper = await mesh.start('keeper', { kind: 'keeper', ...far })
+  await mesh.start('spare', { kind: 'keeper', ...far })
+  const next = await mesh.startServer('next', GAME)
+  const startLost = () => mesh.startServer('lost', { ...GAME, ...far, kind })
+  const lost = await startLost()
+  keeper.storage('vault').deposit(ORE, 100)
+  await mesh.pass(3_000)
+
+  /** Leaves the server nothing but its key. */
+  function destroy() {
+    mesh.crash('lost')
+    const disk = mesh.diskOf('lost')
+    disk.restore(new Map([...disk.image()].filter(([path]) => path.endsWith('.key'))))
+    mesh.heal()
+  }
+  async function retire() {
+    await mesh.pass(20_000)
+    await until(keeper.members.retire(['lost']))
+    await mesh.pass(5_000)
+    return next
+  }
+  async function replace() {
+    const replacement = await startLost()
+    await mesh.pass(10_000)
+    return replacement
+  }
+  const vault = (item: string, world?: string) =>
+    keeper.storage('vault', world ? { world } : {}).quantity(item)
+  return { mesh, until, keeper, next, lost, destroy, retire, replace, vault }
+}
+
+for (const [kind, ending] of [
+  ['game', 'retire'],
+  ['game', 'replace'],
+  ['disposable', 'retire'],
+] as const)
+  t.test(`a player's save is corrected once by its unsaved moves: ${kind}, ${ending}`, async (t) => {
+    const world = await network(t, kind)
+    const { destroy, lost, mesh, until, vault } = world
+    const { session } = await until(lost.logIn('ann'))
+    session.storage('vault').insert(GEM, 10)
+    await until(session.save())
+    mesh.cutDatabase('lost')
+    await until(session.storage('vault').take(ORE, 7))
+    session.storage('vault').insert(GEM, 30)
+    await mesh.pass(200)
+    destroy()
+
+    const server = await world[ending]()
+    for (const login of ['first', 'second']) {
+      const ann = await until(server.logIn('ann'))
+      t.same(ann.state.bag, { [GEM]: 60, [ORE]: 7 }, login)
+      await until(ann.session.close())
+    }
+    t.same([vault(GEM), vault(ORE)], [40n, 93n])
+  })
+
+for (const ending of ['retire', 'replace'] as const)
+  t.test(`a chunk loads without an operator, whether it has unsaved moves or not: ${ending}`, async (t) => {
+    const world = await network(t)
+    const { destroy, lost, mesh, until, vault } = world
+    await until(lost.loadChunk('idle'))
+    const { session } = await until(lost.loadChunk('busy'))
+    await until(session.storage('vault', { by: 'chest' }).take(ORE, 7))
+    await mesh.pass(200)
+    destroy()
+
+    const server = await world[ending]()
+    t.same((await until(server.loadChunk('idle'))).state.chest, { [GEM]: 100 })
+    t.same((await until(server.loadChunk('busy'))).state.chest, { [GEM]: 100, [ORE]: 7 })
+    t.equal(vault(ORE), 93n)
+  })
+
+t.test('the first save of a server waits until a peer knows that it tallies', async (t) => {
+  const { destroy, lost, replace, until } = await network(t)
+  await until(lost.loadChunk('idle'))
+  destroy()
+  await t.resolves(until((await replace()).loadChunk('idle')))
+})
+
+t.test('a loader asks the hosts of a world that it lacks, and gets the text of a used-up item', async (t) => {
+  const { destroy, keeper, lost, mesh, retire, until, vault } = await network(t)
+  keeper.storage('vault', { world: 'far' }).deposit(BOOK, 1)
+  await mesh.pass(1_000)
+  const { session } = await until(lost.logIn('ann'))
+  mesh.cutDatabase('lost')
+  await until(session.storage('vault', { world: 'far' }).take(BOOK, 1))
+  session.storage('vault', { world: 'far' }).insert(GEM, 30)
+  await mesh.pass(200)
+  destroy()
+
+  const next = await retire()
+  await mesh.pass(600_000)
+  t.same((await until(next.logIn('ann'))).state.bag, { [GEM]: 70, [keeper.item(BOOK).text]: 1 })
+  t.same([vault(GEM, 'far'), vault(BOOK, 'far')], [30n, 0n])
+})
+
+t.test('a gift that was banked before its deal was stored comes back out of the storage', async (t) => {
+  const { destroy, lost, mesh, retire, until, vault } = await network(t)
+  const [ann, bob] = [await until(lost.logIn('ann')), await until(lost.logIn('bob'))]
+  await until(ann.session.storage('vault').take(ORE, 5))
+  await until(ann.session.save())
+  mesh.cutDatabase('lost')
+  lost.together([ann.session, bob.session], () => {
+    delete ann.state.bag[ORE]
+    bob.state.bag[ORE] = 5
+  })
+  bob.session.storage('vault').insert(ORE, 5)
+  await mesh.pass(200)
+  destroy()
+
+  const next = await retire()
+  const again = [await until(next.logIn('ann')), await until(next.logIn('bob'))]
+  await mesh.pass(10_000)
+  t.same(
+    again.map(({ state }) => state.bag),
+    [{ [GEM]: 100, [ORE]: 5 }, { [GEM]: 100 }],
+  )
+  t.same([again[1]!.session.debts, vault(ORE)], [[], 95n])
+})
+
+t.test('a save that was taken over is corrected during play, once its server is retired', async (t) => {
+  const { destroy, lost, mesh, next, retire, until } = await network(t)
+  const { session } = await until(lost.logIn('ann'))
+  mesh.cutDatabase('lost')
+  session.storage('vault').insert(GEM, 30)
+  await mesh.pass(200)
+  destroy()
+
+  let ann = await until(next.logIn('ann')).catch(() => undefined)
+  while (!ann) ann = await until(next.logIn('ann')).catch(() => undefined)
+  t.same(ann.state.bag, { [GEM]: 100 })
+  await retire()
+  t.same(ann.state.bag, { [GEM]: 70 })
+})
+
+t.test('a save of the game API is corrected by the moves beyond its position', async (t) => {
+  const { destroy, lost, mesh, retire } = await network(t)
+  const scope = { player: 'ann' }
+  const open = async (node: MeshNode, save: object = {}): Promise<Json> => {
+    const { call } = gameOf(mesh, node)
+    for (; ; await mesh.pass(50)) {
+      const result = await call({ op: 'saves.open', scope, ...save })
+      if (!result.pending) return { ...result, call }
+    }
+  }
+  const { call, mark, position: first } = await open(lost.node)
+  await call({ op: 'saves.confirm', session: mark, position: first })
+  const positions = []
+  for (const amount of [1, 2, 4])
+    positions.push((await call(move('insert', 'gem', amount, { session: mark }))).position)
+  await mesh.pass(200)
+  destroy()
+
+  const opened = await open((await retire()).node, { mark, position: positions[0] })
+  t.match(opened.corrections, [{ item: { id: GEM }, amount: '-6' }])
+})
+
+t.test('the stored form of a tally', async (t) => {
+  const tag = tagOf('mark1:lobby:rs:0123456789ab:player:ann')
+  const sums = [
+    { tag, operation: 0, gain: -30 },
+    { tag: 1, operation: 9, gain: 7 },
+  ]
+  const tally = { by: true, storage: 'vault', item: GEM, sums } as const
+  const value = [5_000, true, 'vault', GEM, 1696914036614595, 0, 59, 1, 9, 14] as const
+  t.same(tallyToValue(tally, 5_000), value)
+  t.same(tallyFromValue(value), tally)
+})
