@@ -439,6 +439,7 @@ t.test('a login on another server recalls a session from its own game only', asy
   t.strictSame(await attend(), { recalled: [mark] })
   t.strictSame(await attend({ holder: { client: 'other', instance: 'other' } }), { recalled: [] })
   t.equal(await recall({ waitedMs: 3_000 }), 57, 'a node that answers is no evidence')
+  await mesh.pass(100)
   t.strictSame(await attend({ ended: [mark] }), { recalled: [] })
   await recall({ waitedMs: 3_000 })
   await mesh.pass(500)
@@ -516,7 +517,7 @@ t.test('the players of a retired server get the short wait', async (t) => {
   t.ok((await waitAfterTwoSeconds()) > 50_000)
   await mesh.passUntil(a.members.retire(['b']))
   t.equal(await waitAfterTwoSeconds(), 0)
-  t.match(await atA.load({ ...saved, ...claimed }), { reconciliations: [{ outcome: 'owner-retired' }] })
+  t.match(await atA.load({ ...saved, ...claimed }), { reconciliations: [{ outcome: 'reconciled' }] })
 })
 
 const strandedAt = async ({ call }: ReturnType<typeof playerAt>, more = {}) =>

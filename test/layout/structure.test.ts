@@ -167,7 +167,7 @@ const BUILT_INS: Readonly<
     why: 'checks of certificates that drivers get wrong or hide',
   },
   'node:util': {
-    where: /^(game-files\/|saves\/groups\/deal-check\.ts$)/,
+    where: /^(game-files\/|saves\/(groups\/deal-check|handover\/lost-logs)\.ts$)/,
     names: /^isDeepStrictEqual$/,
     why: 'a function of its arguments',
   },

@@ -7,6 +7,7 @@ import type {
   SessionOptions,
   StoredSave,
 } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
 import { SAVED_BY_HAND, STEVE, twoServers } from './player.js'
 
 export const EMERALD = 'minecraft:emerald'
@@ -78,4 +79,10 @@ export function warningsOf() {
   const ignore = () => undefined
   const warn = (_fields: object, message: string) => void warnings.push(message)
   return { warnings, logger: { debug: ignore, info: ignore, warn, error: warn } }
+}
+
+/** Has a server leave no tallies of its moves, like one of 0.10.0. */
+export function withoutTallies(node: MeshNode): MeshNode {
+  coreOf(node).durableState.checkpoints.tallies = undefined
+  return node
 }

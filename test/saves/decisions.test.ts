@@ -59,7 +59,7 @@ t.test('new acceptances remove a thousand that have expired', async (t) => {
   }
   t.equal(await mesh.passUntil(acceptMany('old', 1_000)), 1_000)
   const wallMs = environment.clock.wallMs.bind(environment.clock)
-  t.capture(environment.clock, 'wallMs', () => wallMs() + 8 * 86_400_000)
+  t.capture(environment.clock, 'wallMs', () => wallMs() + 31 * 86_400_000)
   t.equal(await mesh.passUntil(acceptMany('new', 10)), 10)
 })
 

@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { MeshNode, WithdrawalCase } from '../../src/index.js'
 import { withoutWithholding } from '../node/unprotected-peer.js'
+import { withoutTallies } from './carrier.js'
 import { DIAMOND, inVault, Login, STEVE, twoServers } from './player.js'
 
 t.test('a first login is saved before the player can act', async (t) => {
@@ -151,9 +152,10 @@ t.test('many corrections arrive in pages, with the texts of large items', async 
   t.equal(corrections.length, items.length)
 })
 
-t.test('the save of a retired server is opened only when it is accepted', async (t) => {
+t.test('the save of a retired server without tallies is opened only when it is accepted', async (t) => {
   await using world = await twoServers()
   const { file, game, hub, login, mesh } = world
+  withoutTallies(game)
   await mesh.start('third')
   await mesh.pass(20_000)
   await mesh.passUntil((await login(game)).deposit(10).reached('STRONG'))

@@ -144,7 +144,10 @@ t.test('a gift that was banked before its deal was stored comes back out of the 
   await mesh.pass(10_000)
   t.same(
     again.map(({ state }) => state.bag),
-    [{ [GEM]: 100, [ORE]: 5 }, { [GEM]: 100 }],
+    [
+      { [GEM]: 100, [ORE]: 5 },
+      { [GEM]: 100, [ORE]: 0 },
+    ],
   )
   t.same([again[1]!.session.debts, vault(ORE)], [[], 95n])
 })
@@ -193,7 +196,7 @@ t.test('the stored form of a tally', async (t) => {
     { tag: 1, operation: 9, gain: 7 },
   ]
   const tally = { by: true, storage: 'vault', item: GEM, sums } as const
-  const value = [5_000, true, 'vault', GEM, 1696914036614595, 0, 59, 1, 9, 14] as const
+  const value = [5_000, true, 'vault', GEM, 2796764598572237, 0, 59, 1, 9, 14] as const
   t.same(tallyToValue(tally, 5_000), value)
   t.same(tallyFromValue(value), tally)
 })

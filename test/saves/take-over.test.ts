@@ -4,7 +4,7 @@ import type { SaveEnvelope } from '../../src/saves/core/save-envelope.js'
 import { MAX_CARRIED_MARKS } from '../../src/saves/core/save-envelope.js'
 import { makeSaveMark, parseSaveMark } from '../../src/saves/core/save-mark.js'
 import { withoutWithholding } from '../node/unprotected-peer.js'
-import { Bag, carrierOnTwoServers, type Items, warningsOf } from './carrier.js'
+import { Bag, carrierOnTwoServers, type Items, warningsOf, withoutTallies } from './carrier.js'
 import { DIAMOND, inVault, STEVE } from './player.js'
 
 /** How one session's writes fare: 'down' rejects them, and 'mute' stores them and never answers. */
@@ -196,28 +196,31 @@ t.test('both the save and the login need the option', async (t) => {
 })
 
 for (const when of ['before', 'after'])
-  t.test(`the mark of a server that is retired ${when} the login is dropped with an alert`, async (t) => {
-    await using world = await network()
-    const { game, hub, login, mesh, reports, row } = world
-    const { logger, warnings } = warningsOf()
-    const farm = await mesh.start('farm', { logger })
-    await mesh.pass(10_000)
-    ;(await login(game)).vault.insert(DIAMOND, 30)
-    await mesh.pass(300)
-    mesh.crash('game')
-    const early = when === 'after' ? await login(farm) : undefined
-    await mesh.pass(30_000)
-    await mesh.passUntil(hub.members.retire(['game']))
-    await mesh.pass(5_000)
-    const { diamonds } = early ?? (await login(farm))
-    await mesh.pass(100)
-    t.same([diamonds(), inVault(farm), row.stored?.state.siloMeshSave], [34, 30, 1])
-    t.match(reports, [{ serverId: 'game', outcome: 'owner-retired' }])
-    t.equal(
-      warnings.filter((warning) => /game cannot reconcile the save of player:steve/.test(warning)).length,
-      1,
-    )
-  })
+  t.test(
+    `the mark of a server without tallies that is retired ${when} the login is dropped with an alert`,
+    async (t) => {
+      await using world = await network()
+      const { game, hub, login, mesh, reports, row } = world
+      const { logger, warnings } = warningsOf()
+      const farm = await mesh.start('farm', { logger })
+      await mesh.pass(10_000)
+      ;(await login(withoutTallies(game))).vault.insert(DIAMOND, 30)
+      await mesh.pass(300)
+      mesh.crash('game')
+      const early = when === 'after' ? await login(farm) : undefined
+      await mesh.pass(30_000)
+      await mesh.passUntil(hub.members.retire(['game']))
+      await mesh.pass(5_000)
+      const { diamonds } = early ?? (await login(farm))
+      await mesh.pass(100)
+      t.same([diamonds(), inVault(farm), row.stored?.state.siloMeshSave], [34, 30, 1])
+      t.match(reports, [{ serverId: 'game', outcome: 'owner-retired' }])
+      t.equal(
+        warnings.filter((warning) => /game cannot reconcile the save of player:steve/.test(warning)).length,
+        1,
+      )
+    },
+  )
 
 t.test('moves of one turn share a save, and moves are refused while one is overdue', async (t) => {
   await using world = await network()

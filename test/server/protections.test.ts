@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { memorySaves } from '../../src/index.js'
 import type { ItemCounts, SaveDescription } from '../../src/server.js'
 import { TestMesh, type TestServerOptions } from '../../src/testing.js'
+import { withoutTallies } from '../saves/carrier.js'
 
 type State = { bag: ItemCounts; pouch?: ItemCounts; pet?: object }
 const GOLD: SaveDescription<State> = { create: () => ({ bag: { gold: 100 } }), inventory: ({ bag }) => bag }
@@ -111,19 +112,23 @@ t.test('a chunk that another game plays is refused, and one that is only lent or
   t.same((await until(hub.loadChunk('a'))).session.awaitedServers, ['late'])
 })
 
-t.test('the chunks of a retired server load, also after its name is used again', async (t) => {
-  const { logged, mesh, start, until } = network(t)
-  const [hub, zone] = [await start('hub'), await start('zone')]
-  for (const id of ['a', 'b']) await until(zone.loadChunk(id))
-  mesh.crash('zone')
-  await t.rejects(until(hub.loadChunk('a')), { code: 'SAVE_OWNER_UNAVAILABLE' })
-  await mesh.pass(10_000)
-  await until(hub.node.members.retire(['zone']))
-  await mesh.pass(5_000)
-  await until(hub.loadChunk('a'))
-  await until((await start('zone', { dataDir: 'new-disk' })).loadChunk('b'))
-  t.match(logged(/counts twice/), [/world:a/, /world:b/])
-})
+t.test(
+  'the chunks of a retired server without tallies load, also after its name is used again',
+  async (t) => {
+    const { logged, mesh, start, until } = network(t)
+    const [hub, zone] = [await start('hub'), await start('zone')]
+    withoutTallies(zone.node)
+    for (const id of ['a', 'b']) await until(zone.loadChunk(id))
+    mesh.crash('zone')
+    await t.rejects(until(hub.loadChunk('a')), { code: 'SAVE_OWNER_UNAVAILABLE' })
+    await mesh.pass(10_000)
+    await until(hub.node.members.retire(['zone']))
+    await mesh.pass(5_000)
+    await until(hub.loadChunk('a'))
+    await until((await start('zone', { dataDir: 'new-disk' })).loadChunk('b'))
+    t.match(logged(/counts twice/), [/world:a/, /world:b/])
+  },
+)
 
 t.test('a missing inventory names revive, and objects of a class cause one warning', async (t) => {
   const { logged, start, until } = network(t)
@@ -185,24 +190,25 @@ t.test('a stopped occasional server stays stopped for a keeper that restarts', a
   t.match(node.members.list()[1], { serverId: 'weekend', status: 'left', reason: 'it shut down cleanly' })
 })
 
-t.test("an earlier retirement of its name does not excuse a server's lost directory", async (t) => {
-  const { mesh, start, until } = network(t)
-  const hub = await start('hub')
-  await start('zone')
-  mesh.crash('zone')
-  await mesh.pass(15_000)
-  await until(hub.node.members.retire(['zone']))
-  await mesh.pass(5_000)
-  const { session } = await until((await start('zone', { dataDir: '/second' })).loadChunk('a'))
-  session.storage('bank').insert('gold', 100)
-  await mesh.pass(2_000)
-  mesh.crash('zone')
-  const emptied = await start('zone', { dataDir: '/wrong', keyFile: '/second/server.key' })
-  for (const server of [emptied, hub]) {
-    await t.rejects(until(server.loadChunk('a')), { code: 'SAVE_UNVERIFIABLE' })
-    await mesh.pass(60_000)
-  }
-})
+t.test(
+  'an earlier retirement of its name does not excuse the unsaved moves of a lost directory',
+  async (t) => {
+    const { mesh, start, until } = network(t)
+    const hub = await start('hub')
+    await start('zone')
+    mesh.crash('zone')
+    await mesh.pass(15_000)
+    await until(hub.node.members.retire(['zone']))
+    await mesh.pass(5_000)
+    const { session } = await until((await start('zone', { dataDir: '/second' })).loadChunk('a'))
+    session.storage('bank').insert('gold', 100)
+    await mesh.pass(2_000)
+    mesh.crash('zone')
+    const emptied = await start('zone', { dataDir: '/wrong', keyFile: '/second/server.key' })
+    t.same((await until(emptied.loadChunk('a'))).state.bag, { gold: 0 })
+    t.equal(hub.node.storage('bank').quantity('gold'), 100n)
+  },
+)
 
 t.test('of two servers that load a chunk at once, one is told that it is in use', async (t) => {
   const { start, until } = network(t)

@@ -213,7 +213,7 @@ for (const lands of [true, false])
     t.ok(mesh.hasLogged(/^match: .*moves of player:ann that it could not undo/))
     t.notOk(mesh.hasLogged(/had left the inventory/))
     if (lands) await failing.get('ann')!()
-    t.equal(await countAll('ann'), lands ? 64 : 68)
+    t.equal(await countAll('ann'), 64)
   })
 
 t.test('a match that returns after its undo still reconciles the stored save', async (t) => {

@@ -12,7 +12,7 @@ import { PartitionImport } from '../../../src/node/imports.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 import { until } from '../../until.js'
-import { Bag, type Items, warningsOf } from '../carrier.js'
+import { Bag, type Items, warningsOf, withoutTallies } from '../carrier.js'
 
 const GEM = 'minecraft:gem'
 const LIMIT_MS = 10_000
@@ -511,31 +511,34 @@ for (const hasMoved of [false, true])
     },
   )
 
-t.test("a backup leaves the mark of a retired server to the player's own login", async (t) => {
-  await using world = await network()
-  const { game, hub, logger, mesh } = world
-  const options = { takeOverAfterMs: 500 }
-  await world.logIn(await mesh.start('zone', { logger, role: 'member' }), 'ann', options)
-  await mesh.pass(3_000)
-  mesh.crash('zone')
-  const { vault } = await world.logIn(game, 'ann', options)
-  world.store.isDown = true
-  vault.insert(GEM, 30)
-  await mesh.pass(1_000)
-  mesh.crash('game')
-  world.store.isDown = false
-  const restarted = await mesh.start('game', { logger })
-  await mesh.pass(20_000)
-  await mesh.passUntil(hub.members.retire(['zone']))
-  await mesh.pass(10_000)
-  adminAccess(restarted).lendSaves((_, lent) => world.open(restarted, 'ann', {}, { ...options, ...lent }))
-  await world.reconcile()
-  t.equal(world.inVault(restarted), 0)
-  const reports: unknown[] = []
-  await world.logIn(hub, 'ann', { ...options, onReconciled: (report) => reports.push(report) })
-  await mesh.pass(1_000)
-  t.match(reports, [{ serverId: 'zone', outcome: 'owner-retired' }])
-})
+t.test(
+  "a backup leaves the mark of a retired server without tallies to the player's own login",
+  async (t) => {
+    await using world = await network()
+    const { game, hub, logger, mesh } = world
+    const options = { takeOverAfterMs: 500 }
+    await world.logIn(withoutTallies(await mesh.start('zone', { logger, role: 'member' })), 'ann', options)
+    await mesh.pass(3_000)
+    mesh.crash('zone')
+    const { vault } = await world.logIn(game, 'ann', options)
+    world.store.isDown = true
+    vault.insert(GEM, 30)
+    await mesh.pass(1_000)
+    mesh.crash('game')
+    world.store.isDown = false
+    const restarted = await mesh.start('game', { logger })
+    await mesh.pass(20_000)
+    await mesh.passUntil(hub.members.retire(['zone']))
+    await mesh.pass(10_000)
+    adminAccess(restarted).lendSaves((_, lent) => world.open(restarted, 'ann', {}, { ...options, ...lent }))
+    await world.reconcile()
+    t.equal(world.inVault(restarted), 0)
+    const reports: unknown[] = []
+    await world.logIn(hub, 'ann', { ...options, onReconciled: (report) => reports.push(report) })
+    await mesh.pass(1_000)
+    t.match(reports, [{ serverId: 'zone', outcome: 'owner-retired' }])
+  },
+)
 
 t.test('a batch of an import waits for the release', async (t) => {
   await using world = await network()
