@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { tagOf, tallyFromValue, tallyToValue } from '../../src/durable/checkpoints/tally-cells.js'
 import type { MeshNode } from '../../src/index.js'
+import { afterReply, nextRequest, type PendingHandover } from '../../src/saves/core/handover.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json, move } from '../game-api/virtual-game.js'
 
@@ -187,6 +188,45 @@ t.test('a save of the game API is corrected by the moves beyond its position', a
 
   const opened = await open((await retire()).node, { mark, position: positions[0] })
   t.match(opened.corrections, [{ item: { id: GEM }, amount: '-6' }])
+})
+
+t.test('the tallies of a predecessor do not vouch for an older copy of its replacement', async (t) => {
+  const { destroy, lost, mesh, next, replace, until } = await network(t)
+  await until(lost.logIn('bob'))
+  destroy()
+  const { session } = await until((await replace()).logIn('ann'))
+  const store = next.players.of('ann')
+  const read = () => until(Promise.resolve(store.read({} as never)))
+  const older = await read()
+  session.storage('vault').insert(GEM, 30)
+  await until(session.save())
+  await mesh.pass(1_000)
+  mesh.crash('lost')
+  await until(Promise.resolve(store.write(older as never, { replaces: (await read())!.mark } as never)))
+  await replace()
+  await t.rejects(until(next.logIn('ann')), { code: 'SAVE_UNVERIFIABLE' })
+})
+
+t.test('after a retirement, one host of a world is enough', async (t) => {
+  const { destroy, lost, mesh, retire, until } = await network(t)
+  await mesh.start('farm', { kind: 'game', worlds: ['far'] })
+  const { session } = await until(lost.loadChunk('busy'))
+  session.storage('vault', { by: 'chest', world: 'far' }).insert(GEM, 30)
+  await mesh.pass(1_000)
+  destroy()
+  const next = await retire()
+  mesh.crash('farm')
+  await mesh.pass(30_000)
+  t.match((await until(next.loadChunk('busy'))).state.chest, { [GEM]: 70 })
+})
+
+t.test('pages of the log are not continued with pages of tallies', async (t) => {
+  const mark = { isClean: false } as never
+  const page = { status: 'done', corrections: [{} as never], hasMore: true, undone: [] } as const
+  const begun = { state: 'reconciling', mark, firstStep: 'fence', corrections: [] } as const
+  const afterFirst = afterReply(begun, page) as PendingHandover
+  t.equal(nextRequest(afterFirst).offset, 1)
+  t.same(afterReply(afterFirst, { ...page, hasMore: false, talliedIn: [] }), begun)
 })
 
 t.test('the stored form of a tally', async (t) => {

@@ -32,12 +32,15 @@ async function twoSessions(t: Test, kind: 'player' | 'chunk') {
   const store = (kind === 'player' ? zones[0]!.players : zones[0]!.chunks!).of('eve')
   const read = () => until(Promise.resolve(store.read({} as never)))
   await visit(0)
-  const earlier = await read()
+  let earlier = await read()
+  const remember = async () => {
+    earlier = await read()
+  }
   await visit(1)
   await mesh.pass(1_000)
   const goBack = async () =>
     until(Promise.resolve(store.write(earlier as never, { replaces: (await read())!.mark } as never)))
-  return { mesh, until, zones, start, visit, goBack }
+  return { mesh, until, zones, start, visit, goBack, remember }
 }
 
 for (const kind of ['player', 'chunk'] as const)
@@ -82,6 +85,20 @@ t.test('the acceptance of a restored store lasts as long as the numbers', async 
     await mesh.pass(30_000)
     await t.resolves(visit(2), `after ${days} days`)
   }
+})
+
+t.test('an heir keeps the highest number of the servers that have left', async (t) => {
+  const { goBack, mesh, remember, until, visit, zones } = await twoSessions(t, 'player')
+  for (const name of ['pod-1', 'pod-2', 'pod-3', 'pod-4']) {
+    await remember()
+    zones[3] = await mesh.startServer(name, { ...GAME, kind: 'disposable' })
+    await mesh.pass(3_000)
+    await visit(3)
+    await until(zones[3].stop())
+    await mesh.pass(120_000)
+  }
+  await goBack()
+  await t.rejects(visit(2), OUTDATED)
 })
 
 t.test('a claimed save of the game API has a number too', async (t) => {

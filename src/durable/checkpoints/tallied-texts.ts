@@ -2,7 +2,7 @@ import { definitionHash } from '../../base/model/items/large-item.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { Definitions } from '../../state/partition/definitions.js'
 import type { Partition } from '../../state/partition/partition.js'
-import { talliesIn, tallyAt } from './tally-cells.js'
+import { talliedItemAt, talliesIn } from './tally-cells.js'
 
 /** Keeps the text of each large item that a tally names. If the last one was taken into a save that lacks it, no storage names it any more. */
 export class TalliedTexts {
@@ -17,7 +17,7 @@ export class TalliedTexts {
   }
 
   changed(partition: Partition, entry: EntryRow): void {
-    const item = tallyAt(partition, entry)?.item
+    const item = talliedItemAt(partition, entry)
     const isLarge = item !== undefined && definitionHash(item) !== undefined
     const before = this.pinned.get(partition)?.get(entry)
     if (isLarge) {

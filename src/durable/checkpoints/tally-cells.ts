@@ -118,8 +118,18 @@ export function* talliesIn(
 }
 
 /** An heir copies a tally only once its writer's last writes are fixed, so any cell of the entry will do. */
-export function tallyAt({ own, table }: Partition, entry: EntryRow): MoveTally | undefined {
+function valueAt({ own, table }: Partition, entry: EntryRow): ObjectValue | undefined {
+  if (table.keyOf(entry) === HEADER) return undefined
   const [row] = table.cellsOf(entry)
-  const value = own.pendingObject(entry) ?? (row === undefined ? undefined : table.objectValue(row))
-  return value && table.keyOf(entry) !== HEADER ? tallyFromValue(value) : undefined
+  return own.pendingObject(entry) ?? (row === undefined ? undefined : table.objectValue(row))
+}
+
+function tallyAt(partition: Partition, entry: EntryRow): MoveTally | undefined {
+  const value = valueAt(partition, entry)
+  return value && tallyFromValue(value)
+}
+
+/** Every server asks this at each merge of a tally, so it decodes no sum. */
+export function talliedItemAt(partition: Partition, entry: EntryRow): string | undefined {
+  return valueAt(partition, entry)?.[FIRST_SUM - 1] as string | undefined
 }

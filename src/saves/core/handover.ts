@@ -77,6 +77,8 @@ export interface PendingHandover {
   readonly firstStep: 'fence' | 'fence-if-unused'
   /** The pages that have arrived so far. */
   readonly corrections: readonly SaveCorrection[]
+  /** Whether those pages came from tallies. */
+  readonly isTallied?: true
   readonly obstacle?: Obstacle
 }
 
@@ -134,16 +136,16 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
   const { firstStep, mark } = handover
   switch (reply.status) {
     case 'done': {
-      const corrections = [...handover.corrections, ...reply.corrections]
+      // The owner has lost its log between two pages, and the tallies have another order.
+      if (handover.corrections.length > 0 && Boolean(handover.isTallied) !== Boolean(reply.talliedIn))
+        return { state: 'reconciling', mark, firstStep, corrections: [] }
+      const pages = {
+        corrections: [...handover.corrections, ...reply.corrections],
+        ...(reply.talliedIn && { isTallied: true as const }),
+      }
       return handover.state === 'fencing' || reply.hasMore
-        ? { state: 'reconciling', mark, firstStep, corrections }
-        : {
-            state: 'reconciled',
-            mark,
-            corrections,
-            undone: reply.undone,
-            ...(reply.talliedIn && { isTallied: true }),
-          }
+        ? { state: 'reconciling', mark, firstStep, ...pages }
+        : { state: 'reconciled', mark, undone: reply.undone, ...pages }
     }
     case 'busy':
     case 'in-use':

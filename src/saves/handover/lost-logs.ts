@@ -36,8 +36,11 @@ export class LostLogs {
 
   /** As `answer`, for a mark in this server's name that its log lacks. */
   answerForPredecessor(request: HandoverRequest): HandoverAnswer | undefined {
+    const { log, numbers } = this.parts
+    const { checkpoint } = request.mark
     // Every mark of this log is later than the predecessor's, whose running time was another.
-    const isOlderCopy = this.parts.log.hasLaterSave({ ...request.mark.checkpoint, madeMs: -1 })
+    const isOlderCopy =
+      log.hasLaterSave({ ...checkpoint, madeMs: -1 }) || numbers.wasStoredHere(checkpoint.scope)
     return isOlderCopy ? undefined : this.answer(request)
   }
 
@@ -109,14 +112,19 @@ export class LostLogs {
     return undefined
   }
 
-  /** Any one host may have got the lost server's last writes, so all hosts of a world have to agree. */
+  /**
+   * Any one host may have got the lost server's last writes, so all hosts of a world have to agree. A retirement has fixed
+   * those writes, and a host answers only once it holds them, so a silent one need not be awaited then.
+   */
   private async askHosts(mark: SaveMark, worlds: readonly string[]): Promise<NetChange[] | undefined> {
     const hostsOfWorlds = new Map(worlds.map((name) => [name, this.parts.hostsWithTallies(name)]))
     const hosts = [...new Set([...hostsOfWorlds.values()].flat())]
     const answers = await Promise.all(hosts.map((host) => this.askHost(host, mark)))
+    const isRetired = this.parts.membershipOf(mark.owner) === 'departed'
     const agreed: NetChange[] = []
     for (const [name, ofWorld] of hostsOfWorlds) {
-      const reports = ofWorld.map((host) => answers[hosts.indexOf(host)]?.get(name))
+      const all = ofWorld.map((host) => answers[hosts.indexOf(host)]?.get(name))
+      const reports = isRetired && all.some(Boolean) ? all.filter(Boolean) : all
       if (reports.some((report) => !report || !isDeepStrictEqual(report, reports[0]))) return undefined
       agreed.push(...(reports[0] ?? []))
     }

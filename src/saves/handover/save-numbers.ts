@@ -2,14 +2,15 @@
  * Tells every server how many sessions each save has had, so that any of them can tell an older copy (invariant U20). A save's *number* counts the
  * sessions of one *line*, which begins with the first of them, and again whenever an older copy has been accepted.
  *
- *     cell: key = a hash of the scope, value = [expiry, line, number, minute]
+ *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save]
  *
  * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
  */
 
 import { contentHash } from '../../base/util/content-hash.js'
+import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
-import { CellKind } from '../../state/model/cell.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
@@ -44,23 +45,31 @@ export class SaveNumbers {
       line,
       number,
       Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
+      namespaceOf(shared),
     ])
     host.groupOf(shared)
   }
 
   /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */
   of(scope: string): SaveNumber[] {
+    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
+    return this.valuesOf(scope).flatMap(([, line, number, minute]) =>
+      (minute as number) > oldest ? { line: line as string, number: number as number } : [],
+    )
+  }
+
+  /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
+  wasStoredHere(scope: string): boolean {
+    const own = namespaceOf(this.parts.partition(SHARED_PARTITION)!)
+    return this.valuesOf(scope).some((value) => value[4] === own)
+  }
+
+  private valuesOf(scope: string): ObjectValue[] {
     const { own, table } = this.parts.partition(SHARED_PARTITION)!
     const entry = table.findNamespace(CellKind.saveNumber, '')?.entries.get(keyOf(scope))
     if (entry === undefined) return []
-    const values = [
-      own.pendingObject(entry),
-      ...[...table.cellsOf(entry)].map((row) => table.objectValue(row)),
-    ]
-    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
-    return values.flatMap((value) =>
-      value && (value[3] as number) > oldest ? { line: value[1] as string, number: value[2] as number } : [],
-    )
+    const stored = [...table.cellsOf(entry)].map((row) => table.objectValue(row))
+    return [own.pendingObject(entry), ...stored].filter((value) => value !== undefined)
   }
 }
 

@@ -323,7 +323,8 @@ export class FoldWriter {
     const former = table.objectValue(row)
     if (kind === CellKind.register)
       return present === undefined || isLater(former, present) ? former : undefined
-    return present === undefined ? this.inOwnTime(former, table.replicaOf(row)) : undefined
+    const isNews = present === undefined || (kind === CellKind.saveNumber && isLaterSession(former, present))
+    return isNews ? this.inOwnTime(former, table.replicaOf(row)) : undefined
   }
 
   /**
@@ -397,4 +398,11 @@ export function latest(replicas: Iterable<ReplicaId>): ReplicaId | undefined {
     if (found === undefined || incarnationOfReplica(replica) > incarnationOfReplica(found)) found = replica
   }
   return found
+}
+
+/** Compares two cells of save-numbers.ts. Only the wall clock orders the numbers of different lines. */
+function isLaterSession([, line, number, minute]: ObjectValue, other: ObjectValue): boolean {
+  return line === other[1]
+    ? (number as number) > (other[2] as number)
+    : (minute as number) > (other[3] as number)
 }
