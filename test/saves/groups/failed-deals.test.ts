@@ -179,6 +179,26 @@ t.test('an endless supply in another container hinders no deal', async (t) => {
   t.same(zone.together([ann.session, bob.session], give), [0, 2])
 })
 
+t.test('a stack that is no number hides no overdraft of another', async (t) => {
+  await using mesh = new TestMesh()
+  const zone = await mesh.startServer('zone', {
+    player: {
+      create: () => ({ stacks: ['1', 10] as [string, number] }),
+      inventory: ({ stacks }) => ({
+        contents: () => stacks.map((amount) => ({ item: GEM, amount })),
+        insert: () => 0,
+        extract: () => 0,
+      }),
+    },
+  })
+  const [ann, bob] = await mesh.passUntil(Promise.all([zone.logIn('ann'), zone.logIn('bob')]))
+  const give = () => {
+    ann.state.stacks[1] -= 50
+    bob.state.stacks[1] += 50
+  }
+  t.throws(() => zone.together([ann.session, bob.session], give), /has -40 of/)
+})
+
 t.test('a deal that overdraws a player or a chunk is not stored', async (t) => {
   const { ann, bob, give, logIn, mesh, stored, until, zone } = await world(t)
   t.throws(() => give(ann, bob, 101), /"bag" of player:ann has -1 of minecraft:gem/)
