@@ -155,6 +155,7 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
       log: hasGroup ? raftDisk.stamp : undefined,
       isDisposable: config.disposable,
       usesBackend,
+      hasSaves: node.saves.stores.memory.recorded.length > 0,
     }
   })
 }
@@ -166,8 +167,8 @@ async function confirmPeers(
   manifest: Manifest,
   { yes }: RestoreOptions,
 ): Promise<void> {
-  if (!manifest.saves && manifest.saves_left_out === undefined) return
-  const { members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
+  const { hasSaves, members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
+  if (!hasSaves && !manifest.saves && manifest.saves_left_out === undefined) return
   if (usesBackend || members.some(({ self }) => !self)) return
   context.stderr.write(
     `${plain(manifest.server_id)} was the only server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,

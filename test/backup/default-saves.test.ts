@@ -53,10 +53,11 @@ t.test('a plain backup holds the saves, and its restore is exact', async (t) => 
   t.notOk(existsSync(at('bare/saves')))
   await visit(lobby, 20)
 
-  t.match(await silo(['backup', 'restore', at('monday'), '-d', at('alone')]), {
-    exitCode: 77,
-    stderr: /only server of its mesh.*exist twice/,
-  })
+  for (const backup of ['monday', 'bare'])
+    t.match(await silo(['backup', 'restore', at(backup), '-d', at('alone')]), {
+      exitCode: 77,
+      stderr: /only server of its mesh.*exist twice/,
+    })
   const restored = await restore(lobby, 'monday', '--saves', at('restored'))
   t.equal(restored.exitCode, 0)
   t.notMatch(restored.stderr, /accept/)
