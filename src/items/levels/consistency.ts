@@ -41,7 +41,7 @@ export class Consistency {
       (partition) => view.knownServers(partition),
       scheduler,
       () => readiness.reached,
-      (server) => view.admissionOf(server),
+      (server) => view.admissionInQuorums(server),
       view,
     )
     this.gossip = gossip

@@ -11,9 +11,6 @@ import type { Presence } from './presence.js'
 /** After this time a joiner is ready without its admission, and asks again as often. */
 export const ADMISSION_PATIENCE_MS = 5_000
 
-/** In a larger mesh a joiner counts as soon as it has loaded, because an admission would ask half of the servers. */
-const MOST_SERVERS_FOR_ADMISSION = 32
-
 export interface JoiningOptions {
   readonly serverId: string
   readonly partitions: ReadonlyMap<string, Partition>
@@ -22,6 +19,7 @@ export interface JoiningOptions {
   readonly view: Pick<
     MeshView,
     | 'admissionOf'
+    | 'isTooLargeForAdmissions'
     | 'formerWrites'
     | 'isDisposable'
     | 'isLasting'
@@ -81,7 +79,7 @@ export class Joining {
     for (const server of gossip.membership.servers())
       if (gossip.membership.isHeard(server)) this.haveRun.add(server)
     if (!this.isUnderWay) return
-    if (view.otherServers().length > MOST_SERVERS_FOR_ADMISSION) this.admit()
+    if (view.isTooLargeForAdmissions) this.admit()
     // The member cell goes on saying 'loading', by which the next start knows that it is still stranded.
     else if (view.formerWrites.refreshStranded()) this.becomeReady()
     else this.takeNextStep()

@@ -32,6 +32,9 @@ import { FormerWritesBarrier } from './former-writes-barrier.js'
 import type { MemberDirectory, MemberRecord } from './members.js'
 import type { StoppedMembers } from './stopped-members.js'
 
+/** An admission asks half of the servers, and in a larger mesh one joiner delays no majority. */
+const MOST_SERVERS_FOR_ADMISSION = 32
+
 /**
  * The rate at which an absent server's running time is counted. Downtime should not count, because the server may
  * return, but one that never returns must not keep its cells forever. At this rate, one day of retention lasts for
@@ -149,6 +152,16 @@ export class MeshView {
 
   admissionOf(server: string): Admission {
     return this.directory.get(server)?.admission ?? 'admitted'
+  }
+
+  get isTooLargeForAdmissions(): boolean {
+    return this.otherServers().length > MOST_SERVERS_FOR_ADMISSION
+  }
+
+  /** A joiner of a large mesh never announces itself, so it counts from its first contact. */
+  admissionInQuorums(server: string): Admission {
+    const admission = this.admissionOf(server)
+    return admission !== 'admitted' && this.isTooLargeForAdmissions ? 'admitted' : admission
   }
 
   /** A server that joined with the mesh secret instead of a token is a voter, unless its options decline that. */

@@ -52,7 +52,7 @@ export function buildGossip(core: NodeCore, opened: OpenParts): GossipDriver {
     onDepositMessage: (server, type, tuple) => core.duplicates.checks.receive(server, type, tuple),
     onHoldMessage: (server, type, tuple) => core.meshHold.receive(server, type, tuple),
     knownServers: (partition) => core.view.knownServers(partition),
-    admissionOf: (server) => core.view.admissionOf(server),
+    admissionOf: (server) => core.view.admissionInQuorums(server),
     lasting: () => core.view,
     isReady: () => core.readiness.reached,
     isObserver: (server) => core.view.isObserver(server),

@@ -151,7 +151,13 @@ t.test('a new mesh that is too large for admissions loads without a founder', as
   const late = await mesh.start('late')
   const core = coreOf(late)
   const early = new Set<string>()
-  for (; core.startupCheck.stage !== 'loaded'; await mesh.pass(1)) early.add(core.presence.admission)
+  const counted = new Set<string>()
+  for (; core.startupCheck.stage !== 'loaded'; await mesh.pass(1)) {
+    early.add(core.presence.admission)
+    const { view } = coreOf(nodes[0]!)
+    counted.add(view.admissionInQuorums('late'))
+  }
+  t.same([...counted], ['admitted'], 'it counts for QUORUM from its first contact')
   t.same([...early], ['loading'], 'the next start goes by this to tell whether the server has ever loaded')
 })
 
