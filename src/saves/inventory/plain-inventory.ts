@@ -94,13 +94,14 @@ export function plainInventory(
     const isShort = others.length > 0 ? !others.every(hasNamespace) : itemNames.omitsNamespace()
     return isShort && keyOf(short) === key ? short : text
   }
-  const nameFor = (item: PreparedItem) => {
+  const heldName = (item: PreparedItem) => {
     const names = namesOf(item)
     // A stored record may have the canonical text beside the game's own spelling.
-    return names.find((name) => name !== item.text) ?? names[0] ?? spell(item)
+    return names.find((name) => name !== item.text) ?? names[0]
   }
   const spaceFor = (item: PreparedItem) => {
-    const countable = Number.MAX_SAFE_INTEGER - Math.max(0, held(nameFor(item)))
+    const name = heldName(item)
+    const countable = Number.MAX_SAFE_INTEGER - Math.max(0, name === undefined ? 0 : held(name))
     const space = options.spaceFor?.(item) ?? countable
     if (Number.isNaN(Number(space))) throw unusableSpaceError(item, space)
     return Math.max(0, Math.floor(Math.min(countable, Number(space))))
@@ -145,7 +146,7 @@ export function plainInventory(
       spaceFor,
       insert(item, most) {
         const added = Math.min(most, spaceFor(item))
-        if (added > 0) add(item, nameFor(item), added)
+        if (added > 0) add(item, heldName(item) ?? spell(item), added)
         return added
       },
       extract(item, most) {
