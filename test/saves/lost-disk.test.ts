@@ -1,8 +1,9 @@
 // The count after a server has lost its undo log with its disk (U19).
 
 import t, { type Test } from 'tap'
-import { tagOf, tallyFromValue, tallyToValue } from '../../src/durable/checkpoints/tally-cells.js'
+import { slotsIn, tagOf, tallyFromWire, tallyToWire } from '../../src/durable/checkpoints/tally-cells.js'
 import type { MeshNode } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
 import { afterReply, nextRequest, type PendingHandover } from '../../src/saves/core/handover.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json, move } from '../game-api/virtual-game.js'
@@ -101,6 +102,26 @@ for (const ending of ['retire', 'replace'] as const)
     t.same((await until(server.loadChunk('busy'))).state.chest, { [GEM]: 100, [ORE]: 7 })
     t.equal(vault(ORE), 93n)
   })
+
+t.test('moves that begin together share a slot, and each of them is corrected', async (t) => {
+  const { destroy, keeper, lost, mesh, retire, until } = await network(t)
+  const kinds = [BOOK, ...Array.from({ length: 19 }, (_, kind) => `minecraft:dye_${kind}`)]
+  const { session, state } = await until(lost.loadChunk('farm'))
+  for (const item of kinds) state.chest[item] = 5
+  await until(session.save())
+  const vault = session.storage('vault', { by: 'chest' })
+  for (const item of kinds) vault.insert(item, 1)
+  await mesh.pass(200)
+  vault.insert(GEM, 3)
+  vault.insert(kinds[1]!, 4)
+  await mesh.pass(200)
+  const slots = [...slotsIn(coreOf(keeper).durableState.partitions.shared, () => true)]
+  t.same(slots.map(({ tallies }) => tallies.length).sort(), [1, 16, 4])
+  destroy()
+
+  const { chest } = (await until((await retire()).loadChunk('farm'))).state
+  t.same([chest[GEM], ...kinds.map((item) => chest[item])], [97, 4, 0, ...Array(18).fill(4)])
+})
 
 t.test('the first save of a server waits until a peer knows that it tallies', async (t) => {
   const { destroy, lost, replace, until } = await network(t)
@@ -236,7 +257,7 @@ t.test('the stored form of a tally', async (t) => {
     { tag: 1, operation: 9, gain: 7 },
   ]
   const tally = { by: true, storage: 'vault', item: GEM, sums } as const
-  const value = [5_000, true, 'vault', GEM, 2796764598572237, 0, 59, 1, 9, 14] as const
-  t.same(tallyToValue(tally, 5_000), value)
-  t.same(tallyFromValue(value), tally)
+  const value = [true, 'vault', GEM, 2796764598572237, 0, 59, 1, 9, 14] as const
+  t.same(tallyToWire(tally), value)
+  t.same(tallyFromWire(value), tally)
 })

@@ -1,11 +1,12 @@
 /** Writes the tallies of this server's sessions, which tally-cells.ts describes (invariant U19). */
 
+import type { WireValue } from '../../base/codec/wire-value.js'
 import type { RandomSource } from '../../base/ports/environment.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
-import type { OwnWrite } from '../../state/partition/own-writes.js'
+import type { Generation, OwnWrite } from '../../state/partition/own-writes.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { SHARED_PARTITION, worldOfPartition } from '../commit/partitions.js'
 import { MAX_MARKS, type Mark } from './scope-marks.js'
@@ -13,17 +14,20 @@ import type { ScopedChange, ScopedOperation } from './scoped-operation.js'
 import {
   HEADER,
   headersIn,
+  type MoveTally,
   namespaceOf,
+  slotsIn,
   type TalliedSum,
   tagOf,
-  talliesIn,
-  tallyToValue,
+  tallyToWire,
 } from './tally-cells.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 /** The running time for which a tally waits for its save to be loaded. */
 const TALLY_KEPT_MS = 180 * DAY_MS
 const RANDOM_KEY_BYTES = 6
+/** A move sends its whole slot, so a slot takes no further tally once it has this many, or this many characters in their names. */
+const SHARED_SLOT = { tallies: 16, characters: 1_536 } as const
 
 export interface TallyPorts {
   readonly serverId: string
@@ -41,11 +45,20 @@ interface TalliedLog {
   unreconciled(): readonly string[]
 }
 
-/** A cell that is reused once its marks are gone, because no cell can be removed before it expires. */
+type TallyName = Omit<MoveTally, 'sums'>
+
+interface KeptTally extends MoveTally {
+  readonly slot: Slot
+  sums: TalliedSum[]
+  /** Its stored form, which every write of its slot repeats. */
+  wire: WireValue
+}
+
+/** A cell with tallies of one scope. It is reused once their marks are gone, because no cell can be removed before it expires. */
 interface Slot {
   readonly pool: Pool
   readonly key: string
-  sums: TalliedSum[]
+  tallies: KeptTally[]
 }
 
 /** The slots of one replica in one partition. There are as many as were ever needed at once. */
@@ -57,12 +70,14 @@ interface Pool {
   /** The keys of this run's slots, until those of earlier runs are adopted. */
   fresh: Set<string> | undefined
   size: number
+  /** The slot that each scope has taken last within one generation of writes. */
+  newest?: { readonly generation: Generation; readonly slots: Map<SlotsOfScope, Slot> }
 }
 
 interface SlotsOfScope {
   readonly all: Set<Slot>
-  /** The slot that takes the next move, by partition, container, storage and item. */
-  readonly open: Map<string, Slot>
+  /** The tallies that take further moves, by container and then by item. */
+  readonly open: Map<MoveTally['by'], Map<string, KeptTally[]>>
 }
 
 interface WrittenHeader {
@@ -129,13 +144,17 @@ export class MoveTallies {
     const marks = this.log.keptMarks(scope)
     const isNeeded = ({ operation, tag }: TalliedSum) =>
       marks.some((mark) => this.tagOf(mark) === tag && (operation === 0 || operation >= mark.at))
+    slots.open.clear()
     for (const slot of slots.all) {
-      slot.sums = slot.sums.filter(isNeeded)
-      if (slot.sums.length > 0) continue
+      slot.tallies = slot.tallies.filter((tally) => {
+        tally.sums = tally.sums.filter(isNeeded)
+        return tally.sums.length > 0
+      })
+      for (const tally of slot.tallies) alike(slots, tally).push(tally)
+      if (slot.tallies.length > 0) continue
       slots.all.delete(slot)
       slot.pool.free.push(slot)
     }
-    for (const [name, slot] of slots.open) if (!slots.all.has(slot)) slots.open.delete(name)
     if (slots.all.size === 0) this.used.delete(scope)
   }
 
@@ -162,36 +181,61 @@ export class MoveTallies {
     if (!partition || lacking.length === 0) return []
     this.announce(worldOfPartition(name))
     const pool = this.poolOf(partition)
-    const expiresAtMs = this.expiry()
-    return changes.map((change) => {
-      const { item, storage } = change
-      const room = operation === 0 ? 0 : lacking.length
-      const { key, sums } = this.slotFor(pool, scope, `${name}\n${by ?? ''}\n${storage}\n${item}`, room)
+    const slots = this.slotsOf(scope)
+    const container = by === scope || (by ?? null)
+    const changed = new Set<Slot>()
+    for (const change of changes) {
+      const name = { by: container, storage: change.storage, item: change.item }
+      const tally = this.tallyFor(pool, slots, name, operation === 0 ? 0 : lacking.length)
       const gain = gainOf(change)
       for (const mark of lacking) {
         const tag = this.tagOf(mark)
-        const sum = sums.find((each) => each.tag === tag && each.operation === operation)
+        const sum = tally.sums.find((each) => each.tag === tag && each.operation === operation)
         if (sum) sum.gain = addQuantities(sum.gain, gain)
-        else sums.push({ tag, operation, gain })
+        else tally.sums.push({ tag, operation, gain })
       }
-      const object = tallyToValue({ by: by === scope || (by ?? null), storage, item, sums }, expiresAtMs)
-      return { entry: entryOf(pool, key), object }
-    })
+      tally.wire = tallyToWire(tally)
+      changed.add(tally.slot)
+    }
+    const expiresAtMs = this.expiry()
+    return [...changed].map(({ key, tallies }) => ({
+      entry: entryOf(pool, key),
+      object: [expiresAtMs, ...tallies.map(({ wire }) => wire)],
+    }))
   }
 
-  /** Tallies add up, so a slot that lacks `room` for further sums is simply followed by another. */
-  private slotFor(pool: Pool, scope: string, name: string, room: number): Slot {
-    const open = this.used.get(scope)?.open.get(name)
-    if (open?.pool === pool && (room === 0 || open.sums.length + room <= MAX_MARKS / 2)) return open
-    const slot = pool.free.pop() ?? { pool, key: this.newKey(pool), sums: [] }
-    this.use(scope, slot).open.set(name, slot)
+  /** Tallies add up, so one that lacks `room` for further sums is simply followed by another. */
+  private tallyFor(pool: Pool, slots: SlotsOfScope, name: TallyName, room: number): KeptTally {
+    const candidates = alike(slots, name)
+    const open = candidates.findLast(({ slot, storage }) => slot.pool === pool && storage === name.storage)
+    if (open && (room === 0 || open.sums.length + room <= MAX_MARKS / 2)) return open
+    const tally: KeptTally = { ...name, slot: this.slotFor(pool, slots), sums: [], wire: [] }
+    tally.slot.tallies.push(tally)
+    candidates.push(tally)
+    return tally
+  }
+
+  /**
+   * Tallies that begin in the same commit share a slot. The hoppers of a chunk go on moving together, and then cost one cell
+   * between them, whereas a machine with a pace of its own is not sent along with others.
+   */
+  private slotFor(pool: Pool, slots: SlotsOfScope): Slot {
+    const generation = pool.partition.own.openGeneration
+    if (pool.newest?.generation !== generation) pool.newest = { generation, slots: new Map() }
+    const newest = pool.newest.slots.get(slots)
+    if (newest && slots.all.has(newest) && hasRoom(newest)) return newest
+    const slot = pool.free.pop() ?? { pool, key: this.newKey(pool), tallies: [] }
+    slots.all.add(slot)
+    pool.newest.slots.set(slots, slot)
     return slot
   }
 
-  private use(scope: string, slot: Slot): SlotsOfScope {
-    const slots = this.used.get(scope) ?? { all: new Set<Slot>(), open: new Map<string, Slot>() }
-    slots.all.add(slot)
-    this.used.set(scope, slots)
+  private slotsOf(scope: string): SlotsOfScope {
+    let slots = this.used.get(scope)
+    if (!slots) {
+      slots = { all: new Set(), open: new Map() }
+      this.used.set(scope, slots)
+    }
     return slots
   }
 
@@ -215,18 +259,23 @@ export class MoveTallies {
     return pool
   }
 
-  /** Takes over the slots of earlier runs. Those whose marks are still kept only have to stay as they are. */
+  /** Takes over the slots of earlier runs. Those whose marks are still kept remain with their scopes. */
   private adopt(pool: Pool, fresh: ReadonlySet<string>): void {
     const { log } = this
     const scopes = new Map(
       log.unreconciled().flatMap((scope) => log.keptMarks(scope).map((mark) => [this.tagOf(mark), scope])),
     )
     pool.fresh = undefined
-    for (const { key, tally } of talliesIn(pool.partition, (namespace) => namespace === pool.namespace)) {
+    for (const { key, tallies } of slotsIn(pool.partition, (namespace) => namespace === pool.namespace)) {
       if (fresh.has(key)) continue
       if (!key.startsWith('.')) pool.size = Math.max(pool.size, Number.parseInt(key, 36) + 1)
-      const slot = { pool, key, sums: tally?.sums.filter(({ tag }) => scopes.has(tag)) ?? [] }
-      if (slot.sums[0]) this.use(scopes.get(slot.sums[0].tag)!, slot)
+      const slot: Slot = { pool, key, tallies: [] }
+      for (const tally of tallies) {
+        const sums = tally.sums.filter(({ tag }) => scopes.has(tag))
+        if (sums.length > 0) slot.tallies.push({ ...tally, slot, sums, wire: tallyToWire(tally) })
+      }
+      const [first] = slot.tallies
+      if (first) this.slotsOf(scopes.get(first.sums[0]!.tag)!).all.add(slot)
       else pool.free.push(slot)
     }
   }
@@ -245,6 +294,18 @@ export class MoveTallies {
     this.tags.set(mark, tag)
     return tag
   }
+}
+
+/** The open tallies of the same container and item. */
+function alike({ open }: SlotsOfScope, { by, item }: TallyName): KeptTally[] {
+  const items = open.get(by) ?? open.set(by, new Map()).get(by)!
+  return items.get(item) ?? items.set(item, []).get(item)!
+}
+
+function hasRoom({ tallies }: Slot): boolean {
+  let characters = 0
+  for (const { by, item, storage } of tallies) characters += String(by).length + storage.length + item.length
+  return tallies.length < SHARED_SLOT.tallies && characters < SHARED_SLOT.characters
 }
 
 function entryOf({ namespace, partition: { table } }: Pool, key: string): EntryRow {

@@ -3,16 +3,18 @@
  * from one storage, since each mark that may be the stored one. It is written in the batch of the move, so whoever holds a move holds its
  * tally too. Each replica has a namespace of its own, which stays the same when an heir copies the cells.
  *
- *     tally, in the partition of the move:  [expiry, by, storage, item, tag, operation, gain, tag, operation, gain, …]
+ *     slot, in the partition of the move:   [expiry, tally, tally, …]
+ *     each of its tallies:                  [by, storage, item, tag, operation, gain, tag, operation, gain, …]
  *     header, in the shared partition:      [expiry, server, world, world, …]
- *     either, once nothing needs it:        [expiry]
+ *     slot or header that nothing needs:    [expiry]
  *
  * `by` is null for none, and true if it is the key of the scope, as it usually is for a player.
  */
 
+import type { WireValue } from '../../base/codec/wire-value.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { readQuantity, wireQuantity } from '../../state/codec/delta-codec.js'
-import { CellKind, type ObjectValue } from '../../state/model/cell.js'
+import { CellKind } from '../../state/model/cell.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -21,7 +23,8 @@ import { withoutAlias } from './mark.js'
 
 /** The key of a namespace's header. */
 export const HEADER = ''
-const FIRST_SUM = 4
+const ITEM = 2
+const FIRST_SUM = 3
 
 /** What has followed one mark. */
 export interface TalliedSum {
@@ -57,19 +60,18 @@ export function tagOf(mark: string): number {
   return Number.parseInt(contentHash(withoutAlias(mark)).slice(0, 13), 16)
 }
 
-export function tallyToValue({ by, item, storage, sums }: MoveTally, expiresAtMs: number): ObjectValue {
-  const value: [number, ...ObjectValue[number][]] = [expiresAtMs, by, storage, item]
-  for (const { gain, operation, tag } of sums) value.push(tag, operation, wireQuantity(zigzag(gain)))
-  return value
+export function tallyToWire({ by, item, storage, sums }: MoveTally): WireValue {
+  const fields: WireValue[] = [by, storage, item]
+  for (const { gain, operation, tag } of sums) fields.push(tag, operation, wireQuantity(zigzag(gain)))
+  return fields
 }
 
-export function tallyFromValue(value: ObjectValue): MoveTally | undefined {
-  if (value.length < FIRST_SUM) return undefined
-  const [, by, storage, item] = value as readonly [number, MoveTally['by'], string, string]
+export function tallyFromWire(fields: readonly WireValue[]): MoveTally {
+  const [by, storage, item] = fields as readonly [MoveTally['by'], string, string]
   const sums: TalliedSum[] = []
-  for (let at = FIRST_SUM; at < value.length; at += 3) {
-    const gain = unzigzag(readQuantity(value[at + 2], 'tally.gain'))
-    sums.push({ tag: value[at] as number, operation: value[at + 1] as number, gain })
+  for (let at = FIRST_SUM; at < fields.length; at += 3) {
+    const gain = unzigzag(readQuantity(fields[at + 2], 'tally.gain'))
+    sums.push({ tag: fields[at] as number, operation: fields[at + 1] as number, gain })
   }
   return { by, storage, item, sums }
 }
@@ -101,35 +103,27 @@ export function* headersIn(shared: Partition): IterableIterator<TallyHeader> {
   }
 }
 
-/** The tallies of the wanted namespaces, with those that no longer say anything. */
-export function* talliesIn(
+/** The slots of the wanted namespaces, with those that no longer say anything. */
+export function* slotsIn(
   partition: Partition,
   isWanted: (namespace: string) => boolean,
-): IterableIterator<{
-  readonly entry: EntryRow
-  readonly key: string
-  readonly tally: MoveTally | undefined
-}> {
+): IterableIterator<{ readonly entry: EntryRow; readonly key: string; readonly tallies: MoveTally[] }> {
   for (const { entries, kind, name } of partition.table.awakeNamespaces()) {
     if (kind !== CellKind.tally || !isWanted(name)) continue
     for (const [key, entry] of entries)
-      if (key !== HEADER) yield { entry, key, tally: tallyAt(partition, entry) }
+      if (key !== HEADER) yield { entry, key, tallies: wiredAt(partition, entry).map(tallyFromWire) }
   }
 }
 
-/** An heir copies a tally only once its writer's last writes are fixed, so any cell of the entry will do. */
-function valueAt({ own, table }: Partition, entry: EntryRow): ObjectValue | undefined {
-  if (table.keyOf(entry) === HEADER) return undefined
+/** Every server asks this at each merge of a slot, so it decodes no sum. */
+export function talliedItemsAt(partition: Partition, entry: EntryRow): string[] {
+  return wiredAt(partition, entry).map((fields) => fields[ITEM] as string)
+}
+
+/** An heir copies a slot only once its writer's last writes are fixed, so any cell of the entry will do. */
+function wiredAt({ own, table }: Partition, entry: EntryRow): (readonly WireValue[])[] {
+  if (table.keyOf(entry) === HEADER) return []
   const [row] = table.cellsOf(entry)
-  return own.pendingObject(entry) ?? (row === undefined ? undefined : table.objectValue(row))
-}
-
-function tallyAt(partition: Partition, entry: EntryRow): MoveTally | undefined {
-  const value = valueAt(partition, entry)
-  return value && tallyFromValue(value)
-}
-
-/** Every server asks this at each merge of a tally, so it decodes no sum. */
-export function talliedItemAt(partition: Partition, entry: EntryRow): string | undefined {
-  return valueAt(partition, entry)?.[FIRST_SUM - 1] as string | undefined
+  const value = own.pendingObject(entry) ?? (row === undefined ? [] : table.objectValue(row))
+  return value.slice(1) as (readonly WireValue[])[]
 }

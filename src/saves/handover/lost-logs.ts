@@ -9,7 +9,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { remember } from '../../base/util/remember.js'
 import { predatesRestore } from '../../durable/checkpoints/mark.js'
-import { headersIn, namespaceOf, tagOf, talliesIn } from '../../durable/checkpoints/tally-cells.js'
+import { headersIn, namespaceOf, slotsIn, tagOf } from '../../durable/checkpoints/tally-cells.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { HandoverRequest } from '../core/handover.js'
@@ -165,17 +165,12 @@ function talliedSince(
   const position = mark.kind === 'remote' ? mark.position : 0
   const world = worldOfPartition(partition.name)
   const changes: NetChange[] = []
-  for (const { tally } of talliesIn(partition, isWanted))
-    for (const { gain, operation, tag } of tally?.sums ?? []) {
+  const tallies = [...slotsIn(partition, isWanted)].flatMap((slot) => slot.tallies)
+  for (const { by, item, storage, sums } of tallies)
+    for (const { gain, operation, tag } of sums) {
       if (tag !== wanted || (operation !== 0 && operation < position)) continue
-      const { by, item, storage } = tally!
-      changes.push({
-        amount: BigInt(gain),
-        by: by === true ? scope : (by ?? undefined),
-        item,
-        storage,
-        world,
-      })
+      const container = by === true ? scope : (by ?? undefined)
+      changes.push({ amount: BigInt(gain), by: container, item, storage, world })
     }
   return changes
 }

@@ -313,6 +313,8 @@ export class OwnWrites {
   /** Brings the open changes of all entries, which may repeat, into one span. */
   private joinSpan(entries: readonly EntryRow[]): void {
     if (entries.every((entry) => entry === entries[0])) return
+    const first = this.changeOf(entries[0]!).span
+    if (first && entries.every((entry) => this.changeOf(entry).span === first)) return
     const span: ChangeSpan = { members: [], bytes: 0 }
     for (const entry of entries) {
       const change = this.changeOf(entry)
