@@ -62,7 +62,7 @@ export async function* restoreSeveral(
   for (const backup of here) {
     const hasGroup = backup === first
     // The others rejoin the server that recovers the group, even if their backups know no peer.
-    const recovery = hasGroup ? { wholeMesh, keep: [...kept], yes } : { yes: true }
+    const recovery = hasGroup ? { wholeMesh, keep: [...kept], yes } : { isKept: true }
     const options = { dataDir: directoryOf(backup), ...recovery }
     yield { ...(await restoreBackup(context, backup.path, options)), hasGroup }
   }

@@ -9,7 +9,7 @@ import { homeOf } from '../data-directory/data-directory.js'
 import { MAX_RETIRED_AT_ONCE } from '../mesh/membership/retire.js'
 import { recordEmptyGroup, restoreAccess } from '../node/access/restore.js'
 import { RESTORED_SAVES } from '../node/health/advice.js'
-import { UNFINISHED_RESTORE_NAME } from '../node/lifecycle/restored-directory.js'
+import { RESTORED_ALONE_NAME, UNFINISHED_RESTORE_NAME } from '../node/lifecycle/restored-directory.js'
 import { emptyDirectory } from '../platform/temporary-directory.js'
 import { confirm } from '../terminal/confirm.js'
 import type { CommandContext } from '../terminal/context.js'
@@ -28,6 +28,9 @@ const PROBE_MS = 2_000
 const UNFINISHED_NOTE =
   'Do not remove this file alone, which could double items. Empty the directory, and repeat the restore.\n'
 
+const ALONE_NOTE =
+  'This server takes no players until it has reached a majority of its Raft group. It then removes this file.\n'
+
 export const WITHOUT_GROUP =
   'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire <server>`'
 
@@ -43,6 +46,8 @@ export interface RestoreOptions {
   readonly rehearsal?: boolean
   /** The empty databases and folders that get the backup's saves, in the order of its places. */
   readonly saves?: readonly string[]
+  /** Without `wholeMesh`: another backup recovers the group, and keeps this server. */
+  readonly isKept?: boolean
   readonly yes?: boolean
 }
 
@@ -90,7 +95,8 @@ export async function restoreBackup(
     isRehearsal: rehearsal,
   })
   await saves.check()
-  if (!wholeMesh) await confirmPeers(context, backup, manifest, options)
+  const rejoinsGroup =
+    !wholeMesh && (options.isKept || (await confirmPeers(context, backup, manifest, options)))
   const retired = wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
   let needsAcceptance = false
   await disk.makeDirectory(dataDir)
@@ -105,6 +111,7 @@ export async function restoreBackup(
     const names = manifest.files.map(({ name }) => name)
     const copy = (some: readonly string[]) => copyFiles(disk, backup, dataDir, some)
     if (rehearsal) await markRehearsal(environment, dataDir)
+    if (rejoinsGroup) await writeTextFile(disk, { directory: dataDir, name: RESTORED_ALONE_NAME }, ALONE_NOTE)
     await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
     stopIfInterrupted()
     const restored = { identities, isConsistent: targets.length > 0 && manifest.saves?.consistent === true }
@@ -160,20 +167,24 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
   })
 }
 
-/** A server that is restored alone learns from its peers what the saves have seen since. @throws RefusedError */
+/**
+ * A server that is restored alone learns from its peers what the saves have seen since. Returns whether it was in a Raft group with them.
+ * @throws RefusedError
+ */
 async function confirmPeers(
   context: CommandContext,
   backup: string,
   manifest: Manifest,
   { yes }: RestoreOptions,
-): Promise<void> {
-  const { hasSaves, members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
-  if (!hasSaves && !manifest.saves && manifest.saves_left_out === undefined) return
-  if (usesBackend || members.some(({ self }) => !self)) return
+): Promise<boolean> {
+  const { hasSaves, log, members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
+  if (usesBackend || members.some(({ self }) => !self)) return log !== undefined
+  if (!hasSaves && !manifest.saves && manifest.saves_left_out === undefined) return false
   context.stderr.write(
     `${plain(manifest.server_id)} was the only server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
   )
   await confirm(context, 'Has another server joined since, and does that still run?', yes)
+  return false
 }
 
 /** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
@@ -301,7 +312,12 @@ export async function recoverMesh(
     const { acceptances, stores } = recovering.saves
     const { durableState, retirements } = restoreAccess(recovering)
     const { replica } = durableState.incarnation
-    const doSavesLoad = await acceptances.prepareRestore(replica, isConsistent, { timeoutMs: RECOVERY_MS })
+    const wereRestoredBefore = identities.every(({ former }) => stores.restored.includes(former))
+    const doSavesLoad = await acceptances.prepareRestore(
+      replica,
+      { hasSaves: isConsistent, wereRestoredBefore },
+      { timeoutMs: RECOVERY_MS },
+    )
     const { recorded } = stores.memory
     const areAllRestored = recorded.every(({ identity }) =>
       identities.some(({ former }) => former === identity),

@@ -91,7 +91,7 @@ export interface SaveParts extends CheckpointParts {
   readonly hasMetMesh: () => boolean
   /** Waits for that. @throws NotRunningError, AbortedError */
   readonly awaitFirstLink: (signal: AbortSignal) => Promise<void>
-  /** Whether loads wait for the Raft group, as they do while `mayReportStand`, while only a peer knows of a restore of the whole mesh, and briefly after every restart. */
+  /** Whether loads wait for the Raft group, as they do while `mayReportStand`, while a restore of the whole mesh may be unknown here, and briefly after every restart. */
   readonly awaitsStrongStore: () => boolean
   /** Whether a server of that name has ever been retired or has left. */
   readonly hasEverDeparted: (server: string) => boolean

@@ -1,11 +1,13 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { folderSaves, memorySaves } from '../../src/index.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from '../backends/sql/mariadb-server.js'
 import { SHARED_URL as POSTGRES_URL, withoutPostgres } from '../backends/sql/postgres-server.js'
 import { silo } from '../cli/harness.js'
 import { DESCRIPTION, query, site } from '../server/database/servers.js'
+import { until } from '../until.js'
 import { GEM, HOLD, variables, withWrapper } from './backup-game.js'
 
 type Site = ReturnType<typeof site>
@@ -21,8 +23,8 @@ function network(t: Test) {
   return {
     at,
     database,
-    start: (options: Parameters<Site['start']>[1] = {}, name = 'lobby') =>
-      start(name, { saves: at('saves'), ...options }),
+    start: (options: Parameters<Site['start']>[1] = {}, name = 'lobby', awaitsMesh = true) =>
+      start(name, { saves: at('saves'), ...options }, awaitsMesh),
     create: (name: string, words: readonly string[] = HOLD, given = variables, server = 'lobby') =>
       silo(['backup', 'create', at(name), '-d', at(server), ...words], { variables: given }),
     async restore(lost: Server, name: string, ...words: string[]) {
@@ -109,6 +111,58 @@ t.test('a second restore does not accept the saves that the first has refused', 
   t.match(await create('tuesday'), { exitCode: 0 })
   t.match(await restore(back, 'tuesday', '--saves', at('restored')), { stderr: /accept --before-restore/ })
   await t.rejects(visit(await start({ saves: at('restored') })), NEWER)
+})
+
+t.test('a second restore does not accept a store that the first has not filled', async (t) => {
+  const { at, create, restore, run, start } = network(t)
+  const chunkIn = (name: string) => ({ ...DESCRIPTION, store: folderSaves(at(name)) })
+  const first = await start()
+  await visit(first, 10)
+  await create('monday')
+  await first.stop()
+  const lobby = await start({ chunk: chunkIn('chunks') })
+  await (await lobby.loadChunk('spawn')).session.close()
+  await restore(lobby, 'monday', '--saves', at('restored'))
+  const back = await start({ chunk: chunkIn('chunks'), saves: at('restored') })
+  const refusal = await back.loadChunk('spawn').then(String, String)
+  await run('saves', 'use-store', /use-store (\S+)/.exec(refusal)![1]!, '--for', 'chunks', '--yes')
+  await t.rejects(back.loadChunk('spawn'), NEWER)
+  await create('tuesday', ['--saves', at('restored'), '--saves', at('chunks'), ...HOLD])
+  t.match(await restore(back, 'tuesday', '--saves', at('again'), '--saves', at('chunks-again')), {
+    stderr: /accept --before-restore/,
+  })
+  const again = await start({ chunk: chunkIn('chunks-again'), saves: at('again') })
+  await t.rejects(again.loadChunk('spawn'), NEWER)
+})
+
+t.test('a kept server that starts first loads no save before it knows of the restore', async (t) => {
+  const { at, create, start } = network(t)
+  const lobby = await start()
+  const mine = await start({ peers: [lobby.node.address] }, 'mine')
+  await visit(mine, 10)
+  for (const name of ['lobby', 'mine']) await create(`of-${name}`, ['--storages-only'], variables, name)
+  await visit(mine, 20)
+  await Promise.all([mine.stop(), lobby.stop()])
+  for (const name of ['lobby', 'mine']) renameSync(at(name), at(`lost-${name}`))
+  await silo([
+    'backup',
+    'restore',
+    at('of-lobby'),
+    '--whole-mesh',
+    '--keep',
+    'mine',
+    '--yes',
+    '-d',
+    at('lobby'),
+  ])
+  await silo(['backup', 'restore', at('of-mine'), '-d', at('mine')])
+
+  const kept = await start({ peers: [] }, 'mine', false)
+  const login = t.rejects(visit(kept), NEWER)
+  await setTimeout(500)
+  await start({ peers: [kept.node.address] })
+  await login
+  await until(() => !existsSync(at('mine/restored-alone')))
 })
 
 t.test('a restore vouches for no store but those that it has filled', async (t) => {

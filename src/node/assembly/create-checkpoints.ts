@@ -21,6 +21,7 @@ import { StoreLimiter } from '../../saves/stores/store-limiter.js'
 import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
 import { alertOf } from '../alert.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
+import { watchRejoining } from '../lifecycle/restored-directory.js'
 import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
 import { tallyParts } from './tally-parts.js'
@@ -90,6 +91,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts, config.logger)
   const { clock } = environment
   const { disposable } = core
+  const isRejoining = watchRejoining(config, environment.disk, core.freshness)
   return {
     ...parts,
     logger: config.logger,
@@ -163,7 +165,10 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
     awaitFirstLink: (signal) => awaitFirstLink(core, signal),
     awaitsStrongStore: () =>
-      core.standingReport.mayStand || core.freshness.isAwaited || links.lineage?.inherited !== undefined,
+      core.standingReport.mayStand ||
+      core.freshness.isAwaited ||
+      isRejoining() ||
+      links.lineage?.inherited !== undefined,
     hasEverDeparted: (server) => view.hasEverDeparted(server),
     ...tallyParts(core),
     isLogConfirmed: () => isLogConfirmed(core),

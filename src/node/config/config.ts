@@ -305,6 +305,8 @@ export type CheckedOptions = Omit<
   readonly strongKeys: 'backend' | 'mesh'
   /** What to tell the operator about options that are doubtful or without effect. */
   readonly warnings: readonly string[]
+  /** Whether the data directory has the mark of a server that was restored without its mesh. */
+  readonly isRestoredAlone?: boolean
 }
 
 /** The checked options, with backend settings replaced by opened backends. */

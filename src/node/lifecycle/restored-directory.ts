@@ -1,10 +1,15 @@
 import { ConfigError, FileNotFoundError } from '../../base/model/errors.js'
 import type { Disk, Environment } from '../../base/ports/environment.js'
+import { removeIfThere } from '../../base/util/text-file.js'
+import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
 import type { CheckedOptions } from '../config/config.js'
 import { isolateRehearsal, REHEARSAL_KEY_NAME } from './rehearsal.js'
 
 /** A restore writes this file before any other, and removes it as its last step. */
 export const UNFINISHED_RESTORE_NAME = 'restore-unfinished'
+
+/** Marks a server that was restored without its mesh, until it has rejoined the Raft group. */
+export const RESTORED_ALONE_NAME = 'restored-alone'
 
 const ofRestores = new WeakSet<Environment>()
 
@@ -26,7 +31,36 @@ export async function heedRestore(
   if (dataDir === undefined) return options
   const names = await namesIn(environment.disk, dataDir)
   if (names.includes(UNFINISHED_RESTORE_NAME) && !ofRestores.has(environment)) throw unfinished(dataDir)
-  return names.includes(REHEARSAL_KEY_NAME) ? isolateRehearsal(options, environment.disk) : options
+  const marked = { ...options, isRestoredAlone: names.includes(RESTORED_ALONE_NAME) }
+  return names.includes(REHEARSAL_KEY_NAME) ? isolateRehearsal(marked, environment.disk) : marked
+}
+
+/**
+ * Returns a function that says whether a restored server has yet to rejoin its Raft group. Only the group can tell it whether the whole mesh
+ * has gone back too, so that some saves are newer than the storages (invariant F13).
+ */
+export function watchRejoining(
+  { dataDir, isRestoredAlone, logger }: Pick<CheckedOptions, 'dataDir' | 'isRestoredAlone' | 'logger'>,
+  disk: Disk,
+  freshness: Pick<StoreFreshness, 'isCurrent' | 'listen' | 'secure'>,
+): () => boolean {
+  if (!isRestoredAlone) return () => false
+  logger.warn(
+    {},
+    'this server was restored from a backup, and its logins wait until it has reached a majority of the Raft group. If the other servers are lost too, restore with --whole-mesh',
+  )
+  let isRejoining = true
+  freshness.listen(() => {
+    if (!isRejoining || !freshness.isCurrent) return
+    isRejoining = false
+    freshness
+      .secure()
+      .then(() => removeIfThere(disk, `${dataDir}/${RESTORED_ALONE_NAME}`))
+      .catch((error: unknown) =>
+        logger.warn({ error }, 'logins will wait for the Raft group after the next start too'),
+      )
+  })
+  return () => isRejoining
 }
 
 /** @throws ConfigError, DiskError */

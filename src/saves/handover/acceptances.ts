@@ -79,13 +79,19 @@ export class Acceptances {
 
   /**
    * Prepares a restore of the whole mesh. It precedes the record of that restore, so that no server knows one without the
-   * other. `hasSaves` says that the saves of a consistent backup were restored too. Returns whether those will load.
+   * other. `hasSaves` says that the saves of a consistent backup were restored too, and `wereRestoredBefore` that an earlier restore had
+   * filled all their stores. Returns whether those saves will load.
    * @throws what a write of the strong store throws
    */
-  async prepareRestore(restore: string, hasSaves: boolean, options: StrongOptions): Promise<boolean> {
+  async prepareRestore(
+    restore: string,
+    { hasSaves, wereRestoredBefore }: { readonly hasSaves: boolean; readonly wereRestoredBefore: boolean },
+    options: StrongOptions,
+  ): Promise<boolean> {
     await this.store.barrier(options)
     // The backup may hold saves that its own mesh was still refusing.
-    const isConsistent = hasSaves && !(this.undecidedRestore !== undefined && this.awaitsDecision)
+    const wasRefusing = this.undecidedRestore !== undefined && (this.awaitsDecision || !wereRestoredBefore)
+    const isConsistent = hasSaves && !wasRefusing
     // Nobody who made these decisions knew of the saves that followed the backup.
     const former = this.store.list(PREFIX).map(({ key }) => key)
     do await this.write(UNDECIDED_KEY, restore, options, former.splice(0, REMOVED_AT_ONCE))

@@ -34,7 +34,7 @@ export function site(t: Test) {
       drops.push(() => query(server, `drop database ${name} ${isPostgres(server) ? 'with (force)' : ''}`))
       return Object.assign(new URL(server), { pathname: name }).href
     },
-    async start(serverId: string, options: Partial<ServerOptions<Bag, Bag>>) {
+    async start(serverId: string, options: Partial<ServerOptions<Bag, Bag>>, awaitsMesh = true) {
       const server = await startServer({
         player: DESCRIPTION,
         chunk: DESCRIPTION,
@@ -50,7 +50,7 @@ export function site(t: Test) {
         ...options,
       })
       servers.push(server)
-      await server.node.ready
+      if (awaitsMesh) await server.node.ready
       return server
     },
   }
