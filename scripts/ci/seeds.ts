@@ -32,6 +32,7 @@ export const FRESH = wordsOf(`
   claimed-saves+sick:6 withdrawals+sick:4 requests+sick:2 mixed+keepers+sick:4
   saves+lost:10 take-overs+lost:8 take-overs+keepers+lost:6 fair+lost:6 claimed-saves+lost:8 backups+lost:4
   renamed-saves+keepers+lost:4 deals+lost:4 cheats+lost:4 factory+lost:2 disposables:2
+  repeated-ids+lost:8 containers+lost:6 ageing+lost:3 histories+lost:2
   factory:6 distant:4 others:2
 `)
 

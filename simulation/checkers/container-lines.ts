@@ -35,13 +35,14 @@ export async function checkUnsavedLines(
 
 /**
  * Read as a rollback reads it, the ledger never says that a container has moved more than its last save contains, and without a
- * gap it says exactly that (G7). `moved` has those amounts by actor. Each container must have moved items in one direction only.
+ * gap or a lost disk it says exactly that (G7). `moved` has those amounts by actor. Each container must have moved items in one direction only.
  */
 export async function checkLinesOfSave(
   run: Run,
   { name, number }: Server<MeshNode>,
   node: MeshNode,
   moved: Readonly<Record<string, number>>,
+  hasLostLines: boolean,
 ): Promise<void> {
   const core = coreOf(node)
   await cutLedger(core, {})
@@ -58,7 +59,7 @@ export async function checkLinesOfSave(
       const effects = counted.flatMap((line) => ((line.undoes ?? line).by === by && effectOf(line)) || [])
       const told = effects.reduce((sum, { deposited, withdrawn }) => sum + Number(deposited + withdrawn), 0)
       run.checked('G7')
-      if (gaps.length > 0 ? told > amount : told !== amount)
+      if (hasLostLines || gaps.length > 0 ? told > amount : told !== amount)
         run.fail(
           'G7',
           `the ledger of ${name} counts ${told} items for the ${by}, whose save has moved ${amount}`,

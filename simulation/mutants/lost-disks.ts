@@ -1,4 +1,5 @@
 import { MoveTallies } from '../../src/durable/checkpoints/move-tallies.js'
+import { IdempotencyStore } from '../../src/items/storage/idempotency-store.js'
 import { SaveNumbers } from '../../src/saves/handover/save-numbers.js'
 import { ReplicationWait } from '../../src/saves/writing/replication-wait.js'
 import type { Run } from '../run/run.js'
@@ -30,6 +31,13 @@ export const lostDiskMutants: readonly Mutant[] = [
     withinSeeds: 120,
     name: 'a-save-waits-for-no-peer',
     apply: (run) => run.override(ReplicationWait.prototype, 'wait', () => async () => undefined),
+  },
+  {
+    ...common,
+    invariant: 'U3',
+    workload: 'repeated-ids+lost',
+    name: 'a-tallied-move-keeps-its-id',
+    apply: (run) => run.override(IdempotencyStore.prototype, 'releaseFor', () => () => false),
   },
   {
     ...common,

@@ -57,6 +57,8 @@ interface World {
   readonly hasLevels: boolean
   readonly save: MemorySave<State>
   isClosed: boolean
+  /** Whether its server has lost its ledger with its disk. No keeper copies the lines of machines. */
+  hasLostLines: boolean
 }
 
 const worldsOfRuns = new WeakMap<Run, World[]>()
@@ -77,7 +79,11 @@ export const containers: Workload = {
       hasLevels: number % 2 === 0,
       save: new MemorySave<State>(),
       isClosed: false,
+      hasLostLines: false,
     }))
+    run.onLostDisk(({ number }) => {
+      worlds[number]!.hasLostLines = true
+    })
     worldsOfRuns.set(run, worlds)
     const untilUs = run.nowUs + run.options.safetyMs * 1_000
     const transfers = worlds.flatMap(({ hasLevels, id: world }) => [
@@ -216,7 +222,7 @@ class Game {
       hopper: state.moved.hopper - owedTo('hopper'),
       chest: state.moved.chest + owedTo('chest'),
     }
-    this.readLedger((node) => checkLinesOfSave(run, server, node, moved))
+    this.readLedger((node) => checkLinesOfSave(run, server, node, moved, world.hasLostLines))
   }
 
   private readLedger(task: (node: MeshNode) => Promise<unknown>): void {

@@ -29,7 +29,7 @@ const UNFINISHED_NOTE =
   'Do not remove this file alone, which could double items. Empty the directory, and repeat the restore.\n'
 
 const ALONE_NOTE =
-  'This server takes no players until it has reached a majority of its Raft group. It then removes this file.\n'
+  'This server takes no players until it has met a member of its Raft group. It removes this file once it has rejoined that group.\n'
 
 export const WITHOUT_GROUP =
   'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire <server>`'
@@ -168,7 +168,7 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
 }
 
 /**
- * A server that is restored alone learns from its peers what the saves have seen since. Returns whether it was in a Raft group with them.
+ * A server that is restored alone learns from its peers what the saves have seen since. Returns whether they have a Raft group to rejoin.
  * @throws RefusedError
  */
 async function confirmPeers(
@@ -184,7 +184,7 @@ async function confirmPeers(
     `${plain(manifest.server_id)} was the only server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
   )
   await confirm(context, 'Has another server joined since, and does that still run?', yes)
-  return false
+  return log !== undefined
 }
 
 /** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
@@ -312,12 +312,8 @@ export async function recoverMesh(
     const { acceptances, stores } = recovering.saves
     const { durableState, retirements } = restoreAccess(recovering)
     const { replica } = durableState.incarnation
-    const wereRestoredBefore = identities.every(({ former }) => stores.restored.includes(former))
-    const doSavesLoad = await acceptances.prepareRestore(
-      replica,
-      { hasSaves: isConsistent, wereRestoredBefore },
-      { timeoutMs: RECOVERY_MS },
-    )
+    const filled = isConsistent ? identities : []
+    const doSavesLoad = await acceptances.prepareRestore(replica, filled, { timeoutMs: RECOVERY_MS })
     const { recorded } = stores.memory
     const areAllRestored = recorded.every(({ identity }) =>
       identities.some(({ former }) => former === identity),
@@ -339,7 +335,7 @@ export async function recoverMesh(
         isDone,
         limitMs,
       )
-    return hasSaves && !(doSavesLoad && identities.length > 0 && areAllRestored)
+    return hasSaves && !(doSavesLoad && areAllRestored)
   } finally {
     await recovering.stop()
   }

@@ -133,6 +133,7 @@ t.test('a second restore does not accept a store that the first has not filled',
   })
   const again = await start({ chunk: chunkIn('chunks-again'), saves: at('again') })
   await t.rejects(again.loadChunk('spawn'), NEWER)
+  t.equal(await visit(again), 54, 'the store that both have filled is vouched for')
 })
 
 t.test('a kept server that starts first loads no save before it knows of the restore', async (t) => {
@@ -163,6 +164,18 @@ t.test('a kept server that starts first loads no save before it knows of the res
   await start({ peers: [kept.node.address] })
   await login
   await until(() => !existsSync(at('mine/restored-alone')))
+})
+
+t.test('a founder that is restored alone takes players once it has met its peer', async (t) => {
+  const { at, create, start } = network(t)
+  const lobby = await start()
+  const mine = await start({ peers: [lobby.node.address] }, 'mine')
+  await visit(lobby, 10)
+  await create('monday')
+  await lobby.stop()
+  renameSync(at('lobby'), at('lost'))
+  await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
+  t.equal(await visit(await start({ peers: [mine.node.address] }), 0, 'bob'), 64)
 })
 
 t.test('a restore vouches for no store but those that it has filled', async (t) => {

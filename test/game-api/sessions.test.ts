@@ -688,9 +688,7 @@ for (const release of ['1.0', 'an earlier release'])
     const { durableState, retirements } = coreOf(a)
     const { replica } = durableState.incarnation
     if (release === '1.0')
-      await mesh.passUntil(
-        a.saves.acceptances.prepareRestore(replica, { hasSaves: true, wereRestoredBefore: false }, {}),
-      )
+      await mesh.passUntil(a.saves.acceptances.prepareRestore(replica, [{ former: 'a', identity: 'b' }], {}))
     await mesh.passUntil(retirements.markRestored({ replica, kept: [], formerGroups: [] }, 5_000))
 
     // This server is asked as soon as it runs, before it has the Raft log.
@@ -715,9 +713,7 @@ t.test('a new server of a restored mesh loads no save until it has the Raft log'
   await atA.confirm(saved, { closed: true })
   const { durableState, retirements } = coreOf(a)
   const { replica } = durableState.incarnation
-  await mesh.passUntil(
-    a.saves.acceptances.prepareRestore(replica, { hasSaves: false, wereRestoredBefore: false }, {}),
-  )
+  await mesh.passUntil(a.saves.acceptances.prepareRestore(replica, [], {}))
   await mesh.passUntil(retirements.markRestored({ replica, kept: [], formerGroups: [] }, 5_000))
   await mesh.pass(1_000)
   for (const name of ['c', 'd']) mesh.crash(name)

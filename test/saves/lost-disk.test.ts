@@ -123,6 +123,37 @@ t.test('moves that begin together share a slot, and each of them is corrected', 
   t.same([chest[GEM], ...kinds.map((item) => chest[item])], [97, 4, 0, ...Array(18).fill(4)])
 })
 
+for (const [ending, world] of [
+  ['retire', undefined],
+  ['replace', undefined],
+  ['retire', 'far'],
+] as const)
+  t.test(
+    `a corrected move frees its operation id, and a saved one does not: ${ending}, ${world}`,
+    async (t) => {
+      const stage = await network(t)
+      const { destroy, keeper, lost, mesh, next, until, vault } = stage
+      const { session, state } = await until(lost.loadChunk('farm'))
+      const pay = (node: MeshNode, operationId: string, options = {}) =>
+        node.storage('vault', world ? { world } : {}).deposit(GEM, 10, { ...options, operationId })
+      for (const id of ['saved', 'unsaved']) {
+        await until(session.save())
+        pay(lost.node, id, { scope: session.scope, by: 'chest' })
+        state.chest[GEM]! -= 10
+      }
+      await mesh.pass(200)
+      destroy()
+      await stage[ending]()
+
+      t.same((await until(next.loadChunk('farm'))).state.chest, { [GEM]: 80 })
+      const payer = world ? keeper : next.node
+      for (const id of ['saved', 'unsaved', 'unsaved']) pay(payer, id)
+      await mesh.pass(60_000)
+      pay(keeper, 'unsaved')
+      t.same([vault(GEM, world), keeper.duplicates.list()], [30n, []])
+    },
+  )
+
 t.test('the first save of a server waits until a peer knows that it tallies', async (t) => {
   const { destroy, lost, replace, until } = await network(t)
   await until(lost.loadChunk('idle'))
@@ -256,8 +287,8 @@ t.test('the stored form of a tally', async (t) => {
     { tag, operation: 0, gain: -30 },
     { tag: 1, operation: 9, gain: 7 },
   ]
-  const tally = { by: true, storage: 'vault', item: GEM, sums } as const
-  const value = [true, 'vault', GEM, 2796764598572237, 0, 59, 1, 9, 14] as const
+  const tally = { by: true, storage: 'vault', item: GEM, named: ['shop', 'order-1'], sums } as const
+  const value = [true, 'vault', GEM, ['shop', 'order-1'], 2796764598572237, 0, 59, 1, 9, 14] as const
   t.same(tallyToWire(tally), value)
   t.same(tallyFromWire(value), tally)
 })

@@ -76,7 +76,7 @@ interface Pool {
 
 interface SlotsOfScope {
   readonly all: Set<Slot>
-  /** The tallies that take further moves, by container and then by item. */
+  /** The tallies that take further moves, by container and then by item and operation id. */
   readonly open: Map<MoveTally['by'], Map<string, KeptTally[]>>
 }
 
@@ -171,7 +171,7 @@ export class MoveTallies {
   }
 
   private add(
-    { by, changes, number, partition: name, scopes }: ScopedOperation,
+    { by, changes, isCompensation, number, operationId, partition: name, scopes, storage }: ScopedOperation,
     operation: number,
     gainOf: (change: ScopedChange) => Quantity,
   ): OwnWrite[] {
@@ -183,10 +183,12 @@ export class MoveTallies {
     const pool = this.poolOf(partition)
     const slots = this.slotsOf(scope)
     const container = by === scope || (by ?? null)
+    // A compensation has the id of its withdrawal, which the save may well contain.
+    const named = operationId === undefined || isCompensation ? null : ([storage, operationId] as const)
     const changed = new Set<Slot>()
     for (const change of changes) {
-      const name = { by: container, storage: change.storage, item: change.item }
-      const tally = this.tallyFor(pool, slots, name, operation === 0 ? 0 : lacking.length)
+      const subject = { by: container, storage: change.storage, item: change.item, named }
+      const tally = this.tallyFor(pool, slots, subject, operation === 0 ? 0 : lacking.length)
       const gain = gainOf(change)
       for (const mark of lacking) {
         const tag = this.tagOf(mark)
@@ -252,7 +254,7 @@ export class MoveTallies {
     const { replica } = partition.ownReplica
     let pool = this.pools.get(partition)
     if (pool?.replica !== replica) {
-      pool = { partition, replica, namespace: namespaceOf(partition), free: [], fresh: new Set(), size: 0 }
+      pool = { partition, replica, namespace: namespaceOf(replica), free: [], fresh: new Set(), size: 0 }
       this.pools.set(partition, pool)
     }
     if (pool.fresh && this.ports.isCertain()) this.adopt(pool, pool.fresh)
@@ -296,15 +298,16 @@ export class MoveTallies {
   }
 }
 
-/** The open tallies of the same container and item. */
-function alike({ open }: SlotsOfScope, { by, item }: TallyName): KeptTally[] {
+/** The open tallies of the same container, item and operation id. */
+function alike({ open }: SlotsOfScope, { by, item, named }: TallyName): KeptTally[] {
   const items = open.get(by) ?? open.set(by, new Map()).get(by)!
-  return items.get(item) ?? items.set(item, []).get(item)!
+  const key = named ? [item, ...named].join('\n') : item
+  return items.get(key) ?? items.set(key, []).get(key)!
 }
 
 function hasRoom({ tallies }: Slot): boolean {
   let characters = 0
-  for (const { by, item, storage } of tallies) characters += String(by).length + storage.length + item.length
+  for (const { by, item, named, storage } of tallies) characters += `${by}${storage}${item}${named}`.length
   return tallies.length < SHARED_SLOT.tallies && characters < SHARED_SLOT.characters
 }
 

@@ -4,14 +4,16 @@
  * tally too. Each replica has a namespace of its own, which stays the same when an heir copies the cells.
  *
  *     slot, in the partition of the move:   [expiry, tally, tally, …]
- *     each of its tallies:                  [by, storage, item, tag, operation, gain, tag, operation, gain, …]
+ *     each of its tallies:                  [by, storage, item, named, tag, operation, gain, tag, operation, gain, …]
  *     header, in the shared partition:      [expiry, server, world, world, …]
  *     slot or header that nothing needs:    [expiry]
  *
- * `by` is null for none, and true if it is the key of the scope, as it usually is for a player.
+ * `by` is null for none, and true if it is the key of the scope, as it usually is for a player. `named` is null,
+ * or `[storage, operation id]` for a move under an id, which has tallies of its own.
  */
 
 import type { WireValue } from '../../base/codec/wire-value.js'
+import type { ReplicaId } from '../../base/model/identity.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { readQuantity, wireQuantity } from '../../state/codec/delta-codec.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -24,7 +26,7 @@ import { withoutAlias } from './mark.js'
 /** The key of a namespace's header. */
 export const HEADER = ''
 const ITEM = 2
-const FIRST_SUM = 3
+const FIRST_SUM = 4
 
 /** What has followed one mark. */
 export interface TalliedSum {
@@ -40,6 +42,7 @@ export interface MoveTally {
   readonly by: string | true | null
   readonly storage: string
   readonly item: string
+  readonly named: readonly [storage: string, operationId: string] | null
   readonly sums: readonly TalliedSum[]
 }
 
@@ -51,8 +54,8 @@ export interface TallyHeader {
 }
 
 /** Has 48 bits of a hash, since every tally carries it. */
-export function namespaceOf({ ownReplica }: Partition): string {
-  return Buffer.from(contentHash(ownReplica.replica), 'hex').toString('base64url', 0, 6)
+export function namespaceOf(replica: ReplicaId): string {
+  return Buffer.from(contentHash(replica), 'hex').toString('base64url', 0, 6)
 }
 
 /** Has 52 bits of a hash of the mark. Clocks, incarnations and saves in flight therefore need no rules. */
@@ -60,20 +63,20 @@ export function tagOf(mark: string): number {
   return Number.parseInt(contentHash(withoutAlias(mark)).slice(0, 13), 16)
 }
 
-export function tallyToWire({ by, item, storage, sums }: MoveTally): WireValue {
-  const fields: WireValue[] = [by, storage, item]
+export function tallyToWire({ by, item, named, storage, sums }: MoveTally): WireValue {
+  const fields: WireValue[] = [by, storage, item, named]
   for (const { gain, operation, tag } of sums) fields.push(tag, operation, wireQuantity(zigzag(gain)))
   return fields
 }
 
 export function tallyFromWire(fields: readonly WireValue[]): MoveTally {
-  const [by, storage, item] = fields as readonly [MoveTally['by'], string, string]
+  const [by, storage, item, named] = fields as readonly [MoveTally['by'], string, string, MoveTally['named']]
   const sums: TalliedSum[] = []
   for (let at = FIRST_SUM; at < fields.length; at += 3) {
     const gain = unzigzag(readQuantity(fields[at + 2], 'tally.gain'))
     sums.push({ tag: fields[at] as number, operation: fields[at + 1] as number, gain })
   }
-  return { by, storage, item, sums }
+  return { by, storage, item, named, sums }
 }
 
 /** The wire has no negative quantities, so the sign goes into the lowest bit. */
@@ -107,11 +110,17 @@ export function* headersIn(shared: Partition): IterableIterator<TallyHeader> {
 export function* slotsIn(
   partition: Partition,
   isWanted: (namespace: string) => boolean,
-): IterableIterator<{ readonly entry: EntryRow; readonly key: string; readonly tallies: MoveTally[] }> {
+): IterableIterator<{
+  readonly entry: EntryRow
+  readonly namespace: string
+  readonly key: string
+  readonly tallies: MoveTally[]
+}> {
   for (const { entries, kind, name } of partition.table.awakeNamespaces()) {
     if (kind !== CellKind.tally || !isWanted(name)) continue
     for (const [key, entry] of entries)
-      if (key !== HEADER) yield { entry, key, tallies: wiredAt(partition, entry).map(tallyFromWire) }
+      if (key !== HEADER)
+        yield { entry, namespace: name, key, tallies: wiredAt(partition, entry).map(tallyFromWire) }
   }
 }
 

@@ -1,5 +1,6 @@
 import { isWellFormed } from '../../base/codec/encode.js'
 import { ConflictError, InvalidArgumentError, OverloadedError } from '../../base/model/errors.js'
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
@@ -156,6 +157,23 @@ export class IdempotencyStore {
     ])
     const voided = applications.map((each) => (each === own ? { ...each, isVoid: true } : each))
     partition.own.batch([reportWrite(place, { applications: voided, reports }, expiresAtMs)])
+  }
+
+  /**
+   * Frees the id of an operation that a save has forgotten, on behalf of a replica that is lost. Only that one could
+   * overwrite its cell, so a report says it. Returns whether anything was written.
+   */
+  releaseFor(isLost: (origin: ReplicaId) => boolean, storage: string, operationId: string): boolean {
+    const place = { partition: this.partition, storage, operationId }
+    const { applications, reports } = examine(place)
+    const lost = applications.findLast(({ cell, origin }) => cell && isLost(origin))
+    if (!lost || lost.isFreed) return false
+    const freed = applications.map((each) =>
+      each === lost ? { ...each, isVoid: true, isResolved: true, isFreed: true } : each,
+    )
+    const expiresAtMs = this.time.nowMs() + this.retentionMs
+    this.partition.own.batch([reportWrite(place, { applications: freed, reports }, expiresAtMs)])
+    return true
   }
 
   /** Finds this server's application of the operation, unless a later one has reused the id since it was freed or expired. */

@@ -83,6 +83,13 @@ export class Lineage {
     return this.metGroup ?? (this.facts.isBlank ? BLANK : undefined)
   }
 
+  /** Whether a linked server is a member of a Raft group, and none knows of a restore that this one lacks. */
+  get isVouchedFor(): boolean {
+    return (
+      this.inherited === undefined && this.linked().some((features) => originIn(features)?.startsWith(GROUP))
+    )
+  }
+
   /** The restores of a linked server, while this server's strong store lacks the newest of them. */
   get inherited(): string[] | undefined {
     const own = restoreFeatures(this.facts.restores())

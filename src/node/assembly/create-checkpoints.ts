@@ -91,7 +91,12 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts, config.logger)
   const { clock } = environment
   const { disposable } = core
-  const isRejoining = watchRejoining(config, environment.disk, core.freshness)
+  const isRejoining = watchRejoining(
+    config,
+    environment.disk,
+    core.freshness,
+    () => links.lineage?.isVouchedFor === true,
+  )
   return {
     ...parts,
     logger: config.logger,

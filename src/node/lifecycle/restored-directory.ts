@@ -36,22 +36,23 @@ export async function heedRestore(
 }
 
 /**
- * Returns a function that says whether a restored server has yet to rejoin its Raft group. Only the group can tell it whether the whole mesh
+ * Returns a function that says whether a restored server has yet to meet its Raft group. Only a member can tell it whether the whole mesh
  * has gone back too, so that some saves are newer than the storages (invariant F13).
  */
 export function watchRejoining(
   { dataDir, isRestoredAlone, logger }: Pick<CheckedOptions, 'dataDir' | 'isRestoredAlone' | 'logger'>,
   disk: Disk,
   freshness: Pick<StoreFreshness, 'isCurrent' | 'listen' | 'secure'>,
+  hasMetMember: () => boolean,
 ): () => boolean {
   if (!isRestoredAlone) return () => false
   logger.warn(
     {},
-    'this server was restored from a backup, and its logins wait until it has reached a majority of the Raft group. If the other servers are lost too, restore with --whole-mesh',
+    'this server was restored from a backup, and its logins wait until it has met a server that was not. If the other servers are lost too, restore with --whole-mesh',
   )
   let isRejoining = true
   freshness.listen(() => {
-    if (!isRejoining || !freshness.isCurrent) return
+    if (!freshness.isCurrent) return
     isRejoining = false
     freshness
       .secure()
@@ -60,7 +61,11 @@ export function watchRejoining(
         logger.warn({ error }, 'logins will wait for the Raft group after the next start too'),
       )
   })
-  return () => isRejoining
+  return () => {
+    // The group may have no majority without the vote that the restore has cost.
+    isRejoining &&= !hasMetMember()
+    return isRejoining
+  }
 }
 
 /** @throws ConfigError, DiskError */

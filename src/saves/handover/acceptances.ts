@@ -18,11 +18,19 @@ const RESTORE_KEY = 'accepted-restore'
 const CONSISTENT_KEY = 'consistent-restore'
 /** Names the latest restore until an operator accepts the saves from before it. Restores of earlier releases have not written it. */
 const UNDECIDED_KEY = 'undecided-restore'
+/** Lists the identities of the stores in which the latest restore vouches for every save. */
+const VOUCHED_KEY = 'vouched-stores'
 const PREFIX = 'accepted-save/'
 /** Takes the place of a scope, whose key begins with `player:` or `world:`. */
 const ALL_OF_SERVER = 'server:'
 /** The key of the decision about a restored store. With the name of a server added, it is the key of that server's cutoff. */
 const RESTORED_STORE = `${PREFIX}store:`
+
+/** A store that a restore has filled, by its new identity and that of its original. */
+interface FilledStore {
+  readonly former: string
+  readonly identity: string
+}
 
 interface Acceptance {
   readonly untilMs: number
@@ -66,6 +74,10 @@ export class Acceptances {
     return restore !== undefined && this.read<string>(UNDECIDED_KEY) === restore ? restore : undefined
   }
 
+  private get vouchedStores(): readonly string[] {
+    return this.read<string[]>(VOUCHED_KEY) ?? []
+  }
+
   /** @throws NotFoundError, and what a write of the strong store throws */
   async acceptBeforeRestore(options: StrongOptions): Promise<void> {
     await this.store.barrier(options)
@@ -79,25 +91,30 @@ export class Acceptances {
 
   /**
    * Prepares a restore of the whole mesh. It precedes the record of that restore, so that no server knows one without the
-   * other. `hasSaves` says that the saves of a consistent backup were restored too, and `wereRestoredBefore` that an earlier restore had
-   * filled all their stores. Returns whether those saves will load.
+   * other. `filled` are the stores that got the saves of a consistent backup. Returns whether there are any, and all of their saves will load.
    * @throws what a write of the strong store throws
    */
   async prepareRestore(
     restore: string,
-    { hasSaves, wereRestoredBefore }: { readonly hasSaves: boolean; readonly wereRestoredBefore: boolean },
+    filled: readonly FilledStore[],
     options: StrongOptions,
   ): Promise<boolean> {
     await this.store.barrier(options)
     // The backup may hold saves that its own mesh was still refusing.
-    const wasRefusing = this.undecidedRestore !== undefined && (this.awaitsDecision || !wereRestoredBefore)
-    const isConsistent = hasSaves && !wasRefusing
+    const wasUndecided = this.undecidedRestore !== undefined
+    const vouched = filled.filter(({ former }) => !wasUndecided || this.vouchedStores.includes(former))
     // Nobody who made these decisions knew of the saves that followed the backup.
     const former = this.store.list(PREFIX).map(({ key }) => key)
     do await this.write(UNDECIDED_KEY, restore, options, former.splice(0, REMOVED_AT_ONCE))
     while (former.length > 0)
-    if (isConsistent) for (const key of [RESTORE_KEY, CONSISTENT_KEY]) await this.write(key, restore, options)
-    return isConsistent
+    await this.write(
+      VOUCHED_KEY,
+      vouched.map(({ identity }) => identity),
+      options,
+    )
+    if (vouched.length === 0) return false
+    for (const key of [RESTORE_KEY, CONSISTENT_KEY]) await this.write(key, restore, options)
+    return vouched.length === filled.length
   }
 
   /**
@@ -105,10 +122,10 @@ export class Acceptances {
    * No mark tells on which side of the backup it was made, so only a store that the restore has filled vouches for its saves.
    * @throws SaveUnverifiableError unless an operator has accepted the save
    */
-  requireOfRestoredMesh(mark: MarkFacts, text: string, isInRestoredStore: () => boolean): void {
+  requireOfRestoredMesh(mark: MarkFacts, text: string, storeIdentity?: string): void {
     const restore = this.undecidedRestore
     if (restore === undefined || !predatesRestore(mark, restore)) return
-    if (this.isOfConsistentBackup(mark) && isInRestoredStore()) return
+    if (this.isOfConsistentBackup(mark) && this.vouchedStores.includes(storeIdentity ?? '')) return
     this.bind(mark)
     if (this.coversWithoutRestore(mark, false)) return
     this.hasRefusedSave = true
@@ -262,7 +279,7 @@ export class Acceptances {
 
   private async write(
     key: string,
-    value: Acceptance | string,
+    value: Acceptance | string | readonly string[],
     options: StrongOptions,
     removed: readonly string[] = [],
   ): Promise<void> {

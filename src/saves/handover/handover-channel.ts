@@ -94,7 +94,7 @@ export class HandoverChannel {
     if (request.step === 'release') lostLogs.released(request.mark)
     const answer = this.owner.answer(request, asker)
     const isUnknown = request.step === 'reconcile' && answer.status === 'unverifiable'
-    return (isUnknown ? lostLogs.answerForPredecessor(request) : undefined) ?? answer
+    return (isUnknown ? lostLogs.answerForPredecessor(request, asker) : undefined) ?? answer
   }
 
   /** Sends a request to another server, and resolves as `ask` does. */

@@ -2,17 +2,23 @@
  * Answers a handover whose owner has lost its undo log, from the *tallies* that travelled with the moves (invariant U19). The loader
  * does that for a server that has left, and a server under the same name does it for its predecessor.
  *
- * The moves stay in the storages, and become corrections. Nothing is written, so every server arrives at the same ones, and the
- * save that drops the mark applies them once.
+ * The moves stay in the storages, and become corrections. Every server arrives at the same ones, and the save that drops the mark
+ * applies them once. All that is written is the release of their operation ids.
  */
 
 import { isDeepStrictEqual } from 'node:util'
 import { remember } from '../../base/util/remember.js'
 import { predatesRestore } from '../../durable/checkpoints/mark.js'
-import { headersIn, namespaceOf, slotsIn, tagOf } from '../../durable/checkpoints/tally-cells.js'
+import {
+  headersIn,
+  type MoveTally,
+  namespaceOf,
+  slotsIn,
+  tagOf,
+} from '../../durable/checkpoints/tally-cells.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import type { Partition } from '../../state/partition/partition.js'
-import type { HandoverRequest } from '../core/handover.js'
+import type { Done, HandoverRequest } from '../core/handover.js'
 import { busy } from '../core/owner-rules.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
@@ -25,6 +31,13 @@ const INCOMPLETE = busy('it has lost its data, and not every server has said whi
 
 type Send = (server: string, request: HandoverRequest) => Promise<HandoverAnswer | undefined>
 
+/** A tally, and what it says that one save lacks. */
+interface Followed extends Omit<MoveTally, 'sums'> {
+  readonly partition: Partition
+  readonly namespace: string
+  readonly gain: bigint
+}
+
 export class LostLogs {
   /** By the checkpoint of a mark and its position, its tallies in the worlds that this server does not host, or that they are being fetched. */
   private readonly fetched = new Map<string, readonly NetChange[] | 'asking'>()
@@ -35,13 +48,13 @@ export class LostLogs {
   ) {}
 
   /** As `answer`, for a mark in this server's name that its log lacks. */
-  answerForPredecessor(request: HandoverRequest): HandoverAnswer | undefined {
+  answerForPredecessor(request: HandoverRequest, asker: string): HandoverAnswer | undefined {
     const { log, numbers } = this.parts
     const { checkpoint } = request.mark
     // Every mark of this log is later than the predecessor's, whose running time was another.
     const isOlderCopy =
       log.hasLaterSave({ ...checkpoint, madeMs: -1 }) || numbers.wasStoredHere(checkpoint.scope)
-    return isOlderCopy ? undefined : this.answer(request)
+    return isOlderCopy ? undefined : this.answer(request, asker)
   }
 
   /** A stored save has dropped the mark. */
@@ -50,11 +63,11 @@ export class LostLogs {
   }
 
   /** Returns undefined if the tallies cannot speak for the mark, as when its server ran 0.10.0. */
-  answer({ mark, offset, step }: HandoverRequest): HandoverAnswer | undefined {
+  answer({ mark, offset, step }: HandoverRequest, asker = this.parts.serverId): HandoverAnswer | undefined {
     const { holdsLastWrites, latestRestore, partition } = this.parts
     const shared = partition(SHARED_PARTITION)!
     if (!holdsLastWrites(shared, mark.owner)) return INCOMPLETE
-    const own = namespaceOf(shared)
+    const own = namespaceOf(shared.ownReplica.replica)
     const headers = [...headersIn(shared)].filter(
       ({ namespace, server }) => server === mark.owner && namespace !== own,
     )
@@ -64,6 +77,8 @@ export class LostLogs {
     const hosted = this.parts.hostedPartitions().filter(({ name }) => worlds.includes(name))
     if (!hosted.every((each) => holdsLastWrites(each, mark.owner))) return INCOMPLETE
     const others = worlds.filter((name) => !hosted.some((each) => each.name === name))
+    // The hosts free ids when they are asked, which has to wait until the save is known to be the last.
+    if (others.length > 0 && step !== 'reconcile') return DONE
     const elsewhere = others.length === 0 ? [] : this.fetch(mark, others)
     if (!elsewhere) return busy('it has lost its data, and not every host of its worlds has answered yet')
 
@@ -71,12 +86,18 @@ export class LostLogs {
     const here = [shared, ...hosted].flatMap((each) =>
       talliedSince(each, mark, (name) => namespaces.has(name)),
     )
-    const tallies = [...here, ...elsewhere]
     // After a restore of the whole mesh, a mark that no tally names may be later than the backup.
     const restore = latestRestore()
-    if (tallies.length === 0 && restore !== undefined && predatesRestore(mark.checkpoint, restore))
-      return undefined
-    return step === 'reconcile' ? this.page(tallies, offset, []) : DONE
+    const isNamed = here.length + elsewhere.length > 0
+    if (!isNamed && restore !== undefined && predatesRestore(mark.checkpoint, restore)) return undefined
+    if (step !== 'reconcile') return DONE
+
+    const { freedIds, serverId } = this.parts
+    const { scope } = mark.checkpoint
+    void freedIds.announce(scope, this.freeIds(here))
+    const awaited = asker === serverId ? [] : freedIds.positionsOf(scope)
+    if (!awaited) return busy('it has yet to replicate the release of operation ids')
+    return { ...this.page([...changesOf(here, mark), ...elsewhere], offset, []), awaited }
   }
 
   /** Tells a server that lacks some worlds what has followed the mark in those of this one. */
@@ -86,14 +107,36 @@ export class LostLogs {
       (each) => each.name !== SHARED_PARTITION && holdsLastWrites(each, mark.owner),
     )
     const tallies = worlds.flatMap((each) => talliedSince(each, mark, () => true))
+    this.freeIds(tallies)
     return this.page(
-      tallies,
+      changesOf(tallies, mark),
       offset,
       worlds.map(({ name }) => name),
     )
   }
 
-  private page(tallies: readonly NetChange[], offset: number, talliedIn: readonly string[]): HandoverAnswer {
+  /**
+   * The game may repeat what its save has forgotten. Under a used id, that would change the save once more, and no storage
+   * (invariant U3). Returns the partitions in which an id was freed.
+   */
+  private freeIds(tallies: readonly Followed[]): Partition[] {
+    const { host, operations } = this.parts
+    const changed = new Set<Partition>()
+    for (const { gain, named, namespace, partition } of tallies) {
+      // An undo has freed its id itself, and a later move that was saved may hold it now.
+      if (!named || gain === 0n) continue
+      if (operations(partition).releaseFor((origin) => namespaceOf(origin) === namespace, ...named))
+        changed.add(partition)
+    }
+    for (const partition of changed) host.groupOf(partition)
+    return [...changed]
+  }
+
+  private page(
+    tallies: readonly NetChange[],
+    offset: number,
+    talliedIn: readonly string[],
+  ): Extract<HandoverAnswer, Done> {
     const changes = netTallies(tallies)
     const corrections = pageOf(this.parts, changes.slice(offset))
     return { ...DONE, corrections, hasMore: offset + corrections.length < changes.length, talliedIn }
@@ -159,18 +202,27 @@ function talliedSince(
   partition: Partition,
   mark: SaveMark,
   isWanted: (namespace: string) => boolean,
-): NetChange[] {
-  const { scope, text } = mark.checkpoint
-  const wanted = tagOf(text)
+): Followed[] {
+  const wanted = tagOf(mark.checkpoint.text)
   const position = mark.kind === 'remote' ? mark.position : 0
-  const world = worldOfPartition(partition.name)
-  const changes: NetChange[] = []
-  const tallies = [...slotsIn(partition, isWanted)].flatMap((slot) => slot.tallies)
-  for (const { by, item, storage, sums } of tallies)
-    for (const { gain, operation, tag } of sums) {
-      if (tag !== wanted || (operation !== 0 && operation < position)) continue
-      const container = by === true ? scope : (by ?? undefined)
-      changes.push({ amount: BigInt(gain), by: container, item, storage, world })
+  const followed: Followed[] = []
+  for (const { namespace, tallies } of slotsIn(partition, isWanted))
+    for (const { sums, ...tally } of tallies) {
+      const lacked = sums.filter(
+        ({ operation, tag }) => tag === wanted && (operation === 0 || operation >= position),
+      )
+      const gain = lacked.reduce((all, sum) => all + BigInt(sum.gain), 0n)
+      if (lacked.length > 0) followed.push({ ...tally, partition, namespace, gain })
     }
-  return changes
+  return followed
+}
+
+function changesOf(tallies: readonly Followed[], { checkpoint }: SaveMark): NetChange[] {
+  return tallies.map(({ by, gain, item, partition, storage }) => ({
+    amount: gain,
+    by: by === true ? checkpoint.scope : (by ?? undefined),
+    item,
+    storage,
+    world: worldOfPartition(partition.name),
+  }))
 }

@@ -162,11 +162,8 @@ export class SaveLoader {
 
   /** @throws SaveUnverifiableError */
   private requireOfRestoredMesh(mark: SaveMark): void {
-    const { acceptances, stores } = this.parts
     if (isAcceptedBy(this.options.accept, mark)) return
-    acceptances.requireOfRestoredMesh(mark.checkpoint, mark.text, () =>
-      stores.restored.includes(this.game.stores?.[0]?.identity ?? ''),
-    )
+    this.parts.acceptances.requireOfRestoredMesh(mark.checkpoint, mark.text, this.game.stores?.[0]?.identity)
   }
 
   /**

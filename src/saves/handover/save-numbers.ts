@@ -45,7 +45,7 @@ export class SaveNumbers {
       line,
       number,
       Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
-      namespaceOf(shared),
+      namespaceOf(shared.ownReplica.replica),
     ])
     host.groupOf(shared)
   }
@@ -60,7 +60,7 @@ export class SaveNumbers {
 
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
   wasStoredHere(scope: string): boolean {
-    const own = namespaceOf(this.parts.partition(SHARED_PARTITION)!)
+    const own = namespaceOf(this.parts.partition(SHARED_PARTITION)!.ownReplica.replica)
     return this.valuesOf(scope).some((value) => value[4] === own)
   }
 

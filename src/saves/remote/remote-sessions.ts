@@ -308,7 +308,7 @@ export class RemoteSessions {
     if (mark && !options.accept) {
       const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint
       // The store of such a game has no identity, so it may be the former one whatever was restored.
-      this.parts.acceptances.requireOfRestoredMesh(checkpoint, mark.text, () => false)
+      this.parts.acceptances.requireOfRestoredMesh(checkpoint, mark.text)
     }
     // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
     if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)

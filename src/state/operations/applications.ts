@@ -7,7 +7,7 @@
  *
  * Operation cells expire, and a fold keeps only one per id. A duplicate that needs a person is therefore copied into a
  * *report cell*, which is renewed until the duplicate is resolved. Any server may write one, and their values merge
- * by union: an application's `takenBack`, `isVoid` and `isResolved` are each set once and never unset.
+ * by union: an application's `takenBack`, `isVoid`, `isResolved` and `isFreed` are each set once and never unset.
  */
 
 import type { WireValue } from '../../base/codec/wire-value.js'
@@ -58,6 +58,8 @@ export interface Application {
   /** True if it was undone by a checkpoint, or was a provisional withdrawal and has been compensated. */
   readonly isVoid: boolean
   readonly isResolved: boolean
+  /** Set if its origin was lost, and a save that lacks it was corrected. It then holds the id no longer. */
+  readonly isFreed?: boolean | undefined
   /** Undefined once the cell has expired, or when only a report remembers the application. */
   readonly cell?: WrittenCell | undefined
   /** True if the cell has expired but is still stored. */
@@ -104,8 +106,9 @@ export function effectiveOf(place: OperationPlace, cells = liveCellsOf(place)): 
   const intact = standing.filter(({ cell, takenBack }) => cell && takenBack === undefined)
   // Only the writer of an application can undo it or take it back, so a fold must not overwrite this replica's own.
   const own = intact.filter(({ cell }) => cell?.writer === place.partition.ownReplica)
-  return [...own, ...intact, ...standing, ...applications].find((each) => each.cell && !isUndone(each, cells))
-    ?.cell
+  return [...own, ...intact, ...standing, ...applications].find(
+    (each) => each.cell && !each.isFreed && !isUndone(each, cells),
+  )?.cell
 }
 
 /** Returns the one cell under an id that this replica has to hold once the replicas that it folds are dropped. */
@@ -206,6 +209,7 @@ function join(known: Application | undefined, next: Application): Application {
     takenBack: known.takenBack ?? next.takenBack,
     isVoid: known.isVoid || next.isVoid,
     isResolved: known.isResolved || next.isResolved,
+    isFreed: known.isFreed || next.isFreed,
     isExpired: known.isExpired || next.isExpired,
     // Of a cell and its copy, the copy lasts longer.
     cell: next.cell && next.cell.writer.coveredBy.length === 0 ? next.cell : (known.cell ?? next.cell),
@@ -307,12 +311,13 @@ function latestValues(
 function toWire(application: Application): WireValue {
   const { amount, content, isResolved, isVoid, madeAtMs, origin, takenBack, withdrawalId } = application
   const amounts = [amount, takenBack].map((each) => (each === undefined ? null : String(each)))
-  return [origin, madeAtMs, content, withdrawalId, ...amounts, isVoid, isResolved]
+  const freed = application.isFreed ? [true] : []
+  return [origin, madeAtMs, content, withdrawalId, ...amounts, isVoid, isResolved, ...freed]
 }
 
 function fromWire(value: WireValue): Application | undefined {
   if (!Array.isArray(value)) return undefined
-  const [origin, madeAtMs, content, withdrawalId, amount, takenBack, isVoid, isResolved] = value
+  const [origin, madeAtMs, content, withdrawalId, amount, takenBack, isVoid, isResolved, isFreed] = value
   if (typeof origin !== 'string' || typeof madeAtMs !== 'number') return undefined
   return {
     origin,
@@ -323,5 +328,6 @@ function fromWire(value: WireValue): Application | undefined {
     takenBack: amountFromWire(takenBack),
     isVoid: isVoid === true,
     isResolved: isResolved === true,
+    ...(isFreed === true && { isFreed }),
   }
 }
