@@ -103,7 +103,7 @@ t.test('several backups are refused unless the command can restore them', async 
   })
 })
 
-/** The ways of the manual: all backups given together, one chosen with --keep, or single restores and a recovery. */
+/** All backups are given together, or one is chosen with --keep, or the servers return as copies and one recovers the group. */
 const WAYS = ['together', 'keep', 'recover'] as const
 
 /** The seed draws which servers have a backup, their ages, the recovering server and the order of the starts. */
@@ -146,7 +146,11 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
           'a mesh without a group is not healthy',
         )
         await servers.get(chosen)!.node.stop()
-        const recovered = await start(chosen, { ...grace, recoverRaft: 'accept-data-loss' })
+        const recover = () => start(chosen, { ...grace, recoverRaft: 'accept-data-loss' })
+        await t.rejects(recover(), { code: 'CONFIG_INVALID', message: /--whole-mesh/ })
+        // A copy of a directory has no such mark.
+        rmSync(join(servers.get(chosen)!.dataDir, 'restored-alone'))
+        const recovered = await recover()
         servers.set(chosen, recovered)
         if (lost.length > 0)
           await until(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode, { is: 0 })

@@ -87,7 +87,7 @@ t.test('the items of a retired server are reported as locked until they have pas
       const ran = await a.run(['members', 'retire', 'd'])
       return ran.exitCode === 0 && ran
     }),
-    { stderr: /withdrew at d now exist twice/ },
+    { stderr: /process of d is only frozen.*exists twice/ },
   )
   t.match(await finding(b, 'rights', /locked/), {
     message: /^40 items are locked.* d from before/,

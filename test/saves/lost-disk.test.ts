@@ -178,32 +178,73 @@ t.test('a loader asks the hosts of a world that it lacks, and gets the text of a
   t.same([vault(GEM, 'far'), vault(BOOK, 'far')], [30n, 0n])
 })
 
-t.test('a gift that was banked before its deal was stored comes back out of the storage', async (t) => {
-  const { destroy, lost, mesh, retire, until, vault } = await network(t)
-  const [ann, bob] = [await until(lost.logIn('ann')), await until(lost.logIn('bob'))]
-  await until(ann.session.storage('vault').take(ORE, 5))
-  await until(ann.session.save())
-  mesh.cutDatabase('lost')
-  lost.together([ann.session, bob.session], () => {
-    delete ann.state.bag[ORE]
-    bob.state.bag[ORE] = 5
-  })
-  bob.session.storage('vault').insert(ORE, 5)
-  await mesh.pass(200)
-  destroy()
+for (const isLocked of [false, true])
+  t.test(
+    `a gift that was banked before its deal was stored comes back out of the storage: ${isLocked ? 'later' : 'at once'}`,
+    async (t) => {
+      const { destroy, lost, mesh, retire, until, vault } = await network(t)
+      const [ann, bob] = [await until(lost.logIn('ann')), await until(lost.logIn('bob'))]
+      await until(ann.session.storage('vault').take(ORE, 5))
+      await until(ann.session.save())
+      mesh.cutDatabase('lost')
+      lost.together([ann.session, bob.session], () => {
+        delete ann.state.bag[ORE]
+        bob.state.bag[ORE] = 5
+      })
+      bob.session.storage('vault').insert(ORE, 5)
+      await mesh.pass(200)
+      destroy()
 
-  const next = await retire()
-  const again = [await until(next.logIn('ann')), await until(next.logIn('bob'))]
-  await mesh.pass(10_000)
-  t.same(
-    again.map(({ state }) => state.bag),
-    [
-      { [GEM]: 100, [ORE]: 5 },
-      { [GEM]: 100, [ORE]: 0 },
-    ],
+      const next = await retire()
+      const visit = async (id: string) => {
+        const { session, state } = await until(next.logIn(id))
+        await until(session.close())
+        return [state.bag[ORE] ?? 0, session.debts.map(({ amount }) => amount)]
+      }
+      if (isLocked) {
+        for (const keeper of ['keeper', 'spare']) mesh.cut('next', keeper)
+        t.same(await visit('bob'), [0, [-5n]])
+        mesh.heal()
+        await mesh.pass(10_000)
+      }
+      t.same(
+        [await visit('ann'), await visit('bob')],
+        [
+          [5, []],
+          [0, []],
+        ],
+      )
+      await mesh.pass(1_000)
+      t.equal(vault(ORE), 95n)
+    },
   )
-  t.same([again[1]!.session.debts, vault(ORE)], [[], 95n])
-})
+
+for (const ending of ['retire', 'replace'] as const)
+  for (const isSaved of [true, false])
+    t.test(
+      `a provisional withdrawal that is compensated after the loss is taken back once: ${ending}, ${isSaved ? 'saved' : 'unsaved'}`,
+      async (t) => {
+        const world = await network(t)
+        const { destroy, keeper, lost, mesh, next, until, vault } = world
+        const { session, state } = await until(lost.loadChunk('farm'))
+        mesh.cut('lost', 'keeper')
+        keeper.storage('vault').withdrawNow(ORE, 100, { mode: 'optimistic' })
+        lost.node
+          .storage('vault')
+          .withdrawNow(ORE, 100, { mode: 'optimistic', scope: session.scope, by: 'chest' })
+        state.chest[ORE] = 100
+        if (isSaved) await until(session.save())
+        await mesh.pass(100)
+        destroy()
+        const server = await world[ending]()
+
+        for (const each of [next, server, next]) {
+          const loaded = await until(each.loadChunk('farm'))
+          await until(loaded.session.close())
+          t.same([loaded.state.chest[ORE] ?? 0, loaded.session.debts, vault(ORE)], [0, [], 0n])
+        }
+      },
+    )
 
 t.test('a save that was taken over is corrected during play, once its server is retired', async (t) => {
   const { destroy, lost, mesh, next, retire, until } = await network(t)

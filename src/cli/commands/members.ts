@@ -31,9 +31,6 @@ interface RetireOptions extends TimedOptions {
   readonly yes?: boolean
 }
 
-const mayExistTwice = (where: string): string =>
-  `Items that players withdrew at ${where} now exist twice if no remaining server or restored backup knows of the withdrawal.`
-
 export function addMembers(program: Command, context: CommandContext): void {
   const command = program.command('members').description('List the servers of the mesh')
   addClientOptions(command).action((options: CommonOptions) => members(context, options))
@@ -84,7 +81,9 @@ async function retire(
   const risks = await risksOfRetiring(context, options, servers, 'retire')
   await requireConsent(context, risks, 'Retire all the same?', yes)
   const done = await ask(context, options, 'members_retire', input, timeoutMs)
-  context.stderr.write(`${mayExistTwice(plain(servers.join(', ')))}\n`)
+  context.stderr.write(
+    `If the process of ${plain(servers.join(', '))} is only frozen or cut off, end it now, because whatever it still hands out exists twice.\n`,
+  )
   if (options.json) {
     printJson(context.stdout, done)
     return
@@ -106,7 +105,7 @@ async function takeOver(context: CommandContext, options: CommonOptions): Promis
   const done = await ask(context, options, 'members_take_over', {})
   if (done.taken_over.length > 0)
     context.stderr.write(
-      `${mayExistTwice('the original')} Moves there that the players' saves lack can no longer be undone.\n`,
+      'Items that players withdrew at the original now exist twice if no remaining server or restored backup knows of the withdrawal.\n',
     )
   if (options.json) printJson(context.stdout, done)
   else if (done.taken_over.length === 0) context.stdout.write('there was nothing to take over\n')

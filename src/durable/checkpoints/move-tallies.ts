@@ -17,14 +17,13 @@ import {
   type MoveTally,
   namespaceOf,
   slotsIn,
+  TALLY_KEPT_MS,
   type TalliedSum,
   tagOf,
   tallyToWire,
 } from './tally-cells.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
-/** The running time for which a tally waits for its save to be loaded. */
-const TALLY_KEPT_MS = 180 * DAY_MS
 const RANDOM_KEY_BYTES = 6
 /** A move sends its whole slot, so a slot takes no further tally once it has this many, or this many characters in their names. */
 const SHARED_SLOT = { tallies: 16, characters: 1_536 } as const

@@ -25,6 +25,8 @@ import { withoutAlias } from './mark.js'
 
 /** The key of a namespace's header. */
 export const HEADER = ''
+/** The running time for which a tally waits for its save to be loaded. */
+export const TALLY_KEPT_MS = 180 * 24 * 60 * 60 * 1000
 const ITEM = 2
 const FIRST_SUM = 4
 

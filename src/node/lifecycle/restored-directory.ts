@@ -32,6 +32,10 @@ export async function heedRestore(
   const names = await namesIn(environment.disk, dataDir)
   if (names.includes(UNFINISHED_RESTORE_NAME) && !ofRestores.has(environment)) throw unfinished(dataDir)
   const marked = { ...options, isRestoredAlone: names.includes(RESTORED_ALONE_NAME) }
+  if (marked.isRestoredAlone && options.recoverRaft)
+    throw new ConfigError(
+      `${dataDir} was restored from a backup, and a group recovered from it would not know that newer saves double items. Recover on a server that was not restored. If there is none, empty the directories, and restore the backups with --whole-mesh`,
+    )
   return names.includes(REHEARSAL_KEY_NAME) ? isolateRehearsal(marked, environment.disk) : marked
 }
 

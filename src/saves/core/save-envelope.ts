@@ -18,6 +18,7 @@ const WITH_GAME_VERSION = 3
 const DAMAGED_VERSION = 0
 /** The most marks, each of another absent server, that a save carries. Beyond that it is not taken over again. */
 export const MAX_CARRIED_MARKS = 16
+const MAX_LOST_INSERTIONS = 1_024
 const WHOLE_NUMBER = /^-?\d{1,160}$/
 
 /** Items that are still to be given to an inventory, or taken from it. */
@@ -30,6 +31,16 @@ export interface SaveDebt {
   readonly by: string | undefined
 }
 
+/** The part of a debt whose items a lost server has put into a storage, from which a session takes them back. */
+export interface LostInsertion {
+  readonly text: string
+  /** How many may still be taken. */
+  amount: bigint
+  readonly by: string | undefined
+  readonly storage: string
+  readonly world: string | undefined
+}
+
 /** What a session with an inventory stores as its `state`: the game's own state, and the debts. It is plain JSON. */
 export interface SaveEnvelope<State> {
   /** The version of this format, which is 3 with a `gameVersion`, and otherwise 2 while the save carries marks. */
@@ -40,6 +51,14 @@ export interface SaveEnvelope<State> {
   readonly state: State
   /** The debts, with their amounts as decimal strings. */
   readonly debts: readonly { readonly text: string; readonly amount: string; readonly by?: string }[]
+  /** The storages from which debts are paid after a lost disk. Version 0.10.0 drops them, and keeps the debts. */
+  readonly lostInsertions?: readonly {
+    readonly text: string
+    readonly amount: string
+    readonly storage: string
+    readonly by?: string
+    readonly world?: string
+  }[]
   /** Set if the session that wrote the save had `takeOverAfterMs`. */
   readonly mayBeTakenOver?: true
   /** The marks of saves that were taken over, and that their owners have yet to reconcile. */
@@ -81,6 +100,32 @@ export function wrapState<State>(
     ...(carried.length > 0 && { carried: carried.map(({ text }) => text) }),
     ...forSupport,
   }
+}
+
+/** The field of an envelope that keeps those insertions for which a debt is still open. */
+export function lostInsertionsField(
+  insertions: readonly LostInsertion[],
+  debts: readonly SaveDebt[],
+): Pick<SaveEnvelope<unknown>, 'lostInsertions'> {
+  const open = insertions.filter(
+    ({ amount, text }) => amount > 0n && debts.some((debt) => debt.text === text && debt.amount < 0n),
+  )
+  const lostInsertions = open.slice(0, MAX_LOST_INSERTIONS).map(({ amount, by, storage, text, world }) => ({
+    text,
+    amount: String(amount),
+    storage,
+    ...(by !== undefined && { by }),
+    ...(world !== undefined && { world }),
+  }))
+  return open.length > 0 ? { lostInsertions } : {}
+}
+
+/** Skips a damaged entry, whose debt then stays like any other. */
+export function lostInsertionsOf(stored: unknown): LostInsertion[] {
+  if (!isEnvelope(stored) || !Array.isArray(stored.lostInsertions)) return []
+  return stored.lostInsertions
+    .filter((each) => isStoredDebt(each) && typeof each.storage === 'string')
+    .map(({ amount, by, storage, text, world }) => ({ text, amount: BigInt(amount), by, storage, world }))
 }
 
 /** Keeps the content of a damaged save in an envelope of the format 0, which no version loads or restores. */

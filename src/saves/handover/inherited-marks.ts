@@ -4,6 +4,7 @@ import { callHost } from '../../base/util/host-callback.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../core/handover.js'
 import type { SaveCorrection, SaveReconciliation } from '../core/save-correction.js'
+import { type LostInsertion, lostInsertionsOf } from '../core/save-envelope.js'
 import { isAcceptedBy, type SaveMark } from '../core/save-mark.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
@@ -21,7 +22,7 @@ export interface InheritingSession {
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
   /** See `undoByTake`. */
-  undoByTake(correction: SaveCorrection): void
+  undoByTake(insertion: LostInsertion): Promise<void>
   readonly queue: { save(): Promise<void> }
   closeUnattended(reason: Error): Promise<void>
 }
@@ -42,8 +43,8 @@ export class InheritedMarks {
   unsaved: readonly FinishedHandover[] = []
   /** The reports that wait for the end of the login, or undefined after that. */
   private deferredReports: SaveReconciliation[] | undefined = []
-  /** The insertions of lost servers, which wait for the end of the login too. */
-  private readonly lostInsertions: SaveCorrection[] = []
+  /** Those of the loaded save, and of the corrections of its marks. */
+  lostInsertions: readonly LostInsertion[] = []
 
   constructor(
     private readonly parts: SaveParts,
@@ -52,7 +53,7 @@ export class InheritedMarks {
     private readonly options: Pick<CheckedSaveOptions, 'accept' | 'isLent' | 'onReconciled'>,
   ) {}
 
-  adopt({ carried, handover, returned }: LoadedSave): void {
+  adopt({ carried, handover, returned, state }: LoadedSave): void {
     assertInvariant(
       carried.every(({ owner }) => owner !== this.parts.serverId),
       'U4',
@@ -60,6 +61,7 @@ export class InheritedMarks {
     )
     this.carried = carried
     this.unsaved = [returned, handover].filter((outcome) => outcome !== undefined)
+    this.lostInsertions = [...lostInsertionsOf(state), ...this.unsaved.flatMap(insertionsOf)]
   }
 
   /**
@@ -67,16 +69,20 @@ export class InheritedMarks {
    * gives a moment to owners that are back, and to the tallies of those that are gone, so that the player cannot spend what is about to be corrected.
    */
   async reconcile(justTakenOver: SaveMark | undefined): Promise<void> {
-    const { host, linkTo, membershipOf } = this.parts
+    const { linkTo, membershipOf } = this.parts
     const expected = this.carried.flatMap((mark) => {
       const reconciling = this.reconcileOne(mark)
       const isAnswered = linkTo(mark.owner) || membershipOf(mark.owner) === 'departed'
       return mark !== justTakenOver && isAnswered ? [reconciling] : []
     })
-    if (expected.length === 0) return
+    await this.awaitBriefly(expected)
+  }
+
+  private async awaitBriefly(work: readonly Promise<void>[]): Promise<void> {
+    if (work.length === 0) return
     await new Promise((resolve) => {
-      const disarm = armLimit(host.environment.scheduler, { timeoutMs: LOGIN_WAIT_MS }, resolve)
-      void Promise.all(expected).finally(disarm).then(resolve)
+      const disarm = armLimit(this.parts.host.environment.scheduler, { timeoutMs: LOGIN_WAIT_MS }, resolve)
+      void Promise.all(work).finally(disarm).then(resolve)
     })
   }
 
@@ -95,12 +101,13 @@ export class InheritedMarks {
     const reports = this.deferredReports ?? []
     this.deferredReports = undefined
     for (const report of reports) this.report(report)
-    this.undoLostInsertions()
   }
 
-  private undoLostInsertions(): void {
-    if (this.deferredReports || this.options.isLent) return
-    for (const correction of this.lostInsertions.splice(0)) this.session.undoByTake(correction)
+  /** Goes on in the background. A login waits a moment for it, since a player could otherwise leave each time before it has ended. */
+  undoLostInsertions(insertions = this.lostInsertions): Promise<void> {
+    return this.awaitBriefly(
+      this.options.isLent ? [] : insertions.map((each) => this.session.undoByTake(each)),
+    )
   }
 
   private async reconcileOne(mark: SaveMark): Promise<void> {
@@ -121,7 +128,10 @@ export class InheritedMarks {
     if (refusal) return void this.session.closeUnattended(refusal)
     this.carried = this.carried.filter((other) => other !== mark)
     this.unsaved = [...this.unsaved, handover]
+    const insertions = insertionsOf(handover)
+    this.lostInsertions = [...this.lostInsertions, ...insertions]
     this.session.correctLate(correctionsOf(handover))
+    await this.undoLostInsertions(insertions)
   }
 
   private announce(outcome: FinishedHandover): void {
@@ -130,8 +140,6 @@ export class InheritedMarks {
       const { corrections, undone } = outcome
       if (corrections.length + undone.length > 0)
         this.report({ serverId, outcome: 'reconciled', undone, corrections })
-      if (outcome.isTallied) this.lostInsertions.push(...corrections.filter(({ amount }) => amount < 0n))
-      this.undoLostInsertions()
       return
     }
     if (outcome.isOutdated) this.parts.outdated.loaded(outcome.mark)
@@ -152,4 +160,11 @@ export class InheritedMarks {
         ),
       )
   }
+}
+
+function insertionsOf(outcome: FinishedHandover): LostInsertion[] {
+  if (outcome.state !== 'reconciled' || !outcome.isTallied) return []
+  return outcome.corrections
+    .filter(({ amount }) => amount < 0n)
+    .map(({ amount, by, storage, text, world }) => ({ text, amount: -amount, by, storage, world }))
 }

@@ -3,7 +3,7 @@
  * does that for a server that has left, and a server under the same name does it for its predecessor.
  *
  * The moves stay in the storages, and become corrections. Every server arrives at the same ones, and the save that drops the mark
- * applies them once. All that is written is the release of their operation ids.
+ * applies them once. All that is written is the release of their operation ids, and the end of provisional withdrawals.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -14,6 +14,7 @@ import {
   type MoveTally,
   namespaceOf,
   slotsIn,
+  type TallyHeader,
   tagOf,
 } from '../../durable/checkpoints/tally-cells.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -24,6 +25,7 @@ import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 import { type NetChange, netTallies, pageOf } from './corrections.js'
 import { DONE, type HandoverAnswer } from './handover-messages.js'
+import { finishLostWithdrawals } from './lost-withdrawals.js'
 
 /** The most marks whose tallies in other worlds are remembered. */
 const MAX_REMEMBERED = 16_384
@@ -67,18 +69,20 @@ export class LostLogs {
     const { holdsLastWrites, latestRestore, partition } = this.parts
     const shared = partition(SHARED_PARTITION)!
     if (!holdsLastWrites(shared, mark.owner)) return INCOMPLETE
-    const own = namespaceOf(shared.ownReplica.replica)
-    const headers = [...headersIn(shared)].filter(
-      ({ namespace, server }) => server === mark.owner && namespace !== own,
-    )
+    const headers = this.headersOf(mark.owner)
     if (headers.length === 0) return undefined
 
     const worlds = [...new Set(headers.flatMap((header) => header.worlds))].map(partitionOfWorld)
     const hosted = this.parts.hostedPartitions().filter(({ name }) => worlds.includes(name))
     if (!hosted.every((each) => holdsLastWrites(each, mark.owner))) return INCOMPLETE
     const others = worlds.filter((name) => !hosted.some((each) => each.name === name))
-    // The hosts free ids when they are asked, which has to wait until the save is known to be the last.
-    if (others.length > 0 && step !== 'reconcile') return DONE
+    // What follows frees ids and acknowledges compensations, which has to wait until the save is known to be the last.
+    if (step !== 'reconcile') return DONE
+    const holders = [shared, ...hosted].flatMap((each) => this.awaitWithdrawals(each, mark))
+    if (holders.length > 0)
+      return busy(
+        `it has lost its data, and ${holders[0]} has yet to settle a provisional withdrawal of the save`,
+      )
     const elsewhere = others.length === 0 ? [] : this.fetch(mark, others)
     if (!elsewhere) return busy('it has lost its data, and not every host of its worlds has answered yet')
 
@@ -90,7 +94,6 @@ export class LostLogs {
     const restore = latestRestore()
     const isNamed = here.length + elsewhere.length > 0
     if (!isNamed && restore !== undefined && predatesRestore(mark.checkpoint, restore)) return undefined
-    if (step !== 'reconcile') return DONE
 
     const { freedIds, serverId } = this.parts
     const { scope } = mark.checkpoint
@@ -103,9 +106,10 @@ export class LostLogs {
   /** Tells a server that lacks some worlds what has followed the mark in those of this one. */
   answerAsHost({ mark, offset }: HandoverRequest): HandoverAnswer {
     const { holdsLastWrites, hostedPartitions } = this.parts
-    const worlds = hostedPartitions().filter(
-      (each) => each.name !== SHARED_PARTITION && holdsLastWrites(each, mark.owner),
+    const complete = hostedPartitions().filter(
+      (each) => holdsLastWrites(each, mark.owner) && this.finishWithdrawals(each, mark).length === 0,
     )
+    const worlds = complete.filter(({ name }) => name !== SHARED_PARTITION)
     const tallies = worlds.flatMap((each) => talliedSince(each, mark, () => true))
     this.freeIds(tallies)
     return this.page(
@@ -113,6 +117,28 @@ export class LostLogs {
       offset,
       worlds.map(({ name }) => name),
     )
+  }
+
+  private headersOf(lost: string): TallyHeader[] {
+    const shared = this.parts.partition(SHARED_PARTITION)!
+    const own = namespaceOf(shared.ownReplica.replica)
+    return [...headersIn(shared)].filter(({ namespace, server }) => server === lost && namespace !== own)
+  }
+
+  /** As `finishLostWithdrawals`. Every server that holds one of them uses the same namespace. */
+  private finishWithdrawals(partition: Partition, mark: SaveMark): string[] {
+    const [namespace] = this.headersOf(mark.owner)
+      .map((header) => header.namespace)
+      .sort()
+    return namespace === undefined ? [] : finishLostWithdrawals(this.parts, partition, mark, namespace)
+  }
+
+  /** Also asks the other servers to finish theirs. The outcome arrives by replication. */
+  private awaitWithdrawals(partition: Partition, mark: SaveMark): string[] {
+    const holders = this.finishWithdrawals(partition, mark)
+    for (const host of holders.length === 0 ? [] : this.parts.hostsWithTallies(partition.name))
+      if (holders.includes(host)) void this.send(host, { step: 'tallies', mark, offset: 0 })
+    return holders
   }
 
   /**

@@ -21,8 +21,7 @@ import type { Urgency } from '../../durable/checkpoints/core/insertions-view.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
-import type { SaveCorrection } from '../core/save-correction.js'
-import type { SaveDebt } from '../core/save-envelope.js'
+import type { LostInsertion, SaveDebt } from '../core/save-envelope.js'
 import { type SaveMark, SESSION_ID_BYTES, sessionId } from '../core/save-mark.js'
 import { policyOf, type SavePolicy } from '../core/save-policy.js'
 import {
@@ -237,13 +236,14 @@ export class SessionDriver
     if (options.onlyMeshStore && number) parts.numbers.record(key, number)
     parts.log.fence.lift(key, this)
     this.schedule.start()
+    if (this.inherited.lostInsertions.length > 0) await this.inherited.undoLostInsertions()
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
     this.signal.throwIfAborted()
     return loaded
   }
 
-  undoByTake(correction: SaveCorrection): void {
-    undoByTake(this.parts, this, correction).catch((error: unknown) =>
+  undoByTake(insertion: LostInsertion): Promise<void> {
+    return undoByTake(this.parts, this, insertion).catch((error: unknown) =>
       this.parts.alert({ scope: this.key, error }, `a debt of ${this.key} stays open: ${String(error)}`),
     )
   }

@@ -13,7 +13,7 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { IF_FIELD_IS_NEW, termsOf } from '../core/game-terms.js'
-import { type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
+import { lostInsertionsField, type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
 import { makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { isOver, type SessionState } from '../core/session-machine.js'
@@ -310,13 +310,11 @@ export class SessionSnapshots {
     // know of that first.
     const mayBeTakenOver =
       this.session.policy.allowsTakeOver && this.parts.freedIds.areKnownEverywhere(this.session.key)
-    return wrapState(
-      state,
-      debts,
-      { mayBeTakenOver, carried: this.session.inherited.carried },
-      this.notes.currentFacts(),
-      version,
-    )
+    const { carried, lostInsertions } = this.session.inherited
+    return {
+      ...wrapState(state, debts, { mayBeTakenOver, carried }, this.notes.currentFacts(), version),
+      ...lostInsertionsField(lostInsertions, debts),
+    }
   }
 
   /** The state is serialised at once, so that a game which returns its live objects is safe too. */
