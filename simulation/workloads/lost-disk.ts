@@ -76,7 +76,10 @@ function writtenBy(run: Run, node: MeshNode): Written | undefined {
   const partitions = [...durableState.partitions.byName.values()]
   const peers = [...gossip.replicator.peers.keys()]
   const hasPeers = partitions.every(({ name }) => peers.some((peer) => view.isKnown(peer, name)))
-  if (!hasPeers || !readiness.reached || durableState.committer.numberingHeld) return undefined
+  const { committer } = durableState
+  // A full disk keeps the writes from before the numbering began unnumbered, although saves may contain them.
+  const isNumbering = !committer.numberingHeld && partitions.every((each) => committer.held.count(each) === 0)
+  if (!hasPeers || !readiness.reached || !isNumbering) return undefined
   const numbers = new Map(partitions.map((each) => [each.name, each.known(each.ownReplica.replica)]))
   return { atUs: run.nowUs, numbers }
 }

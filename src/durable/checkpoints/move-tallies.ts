@@ -2,6 +2,7 @@
 
 import type { WireValue } from '../../base/codec/wire-value.js'
 import type { RandomSource } from '../../base/ports/environment.js'
+import { valueBytes } from '../../state/codec/delta-size.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { addQuantities, subtractQuantities } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
@@ -48,9 +49,10 @@ type TallyName = Omit<MoveTally, 'sums'>
 
 interface KeptTally extends MoveTally {
   readonly slot: Slot
-  sums: TalliedSum[]
-  /** Its stored form, which every write of its slot repeats. */
-  wire: WireValue
+  readonly sums: TalliedSum[]
+  /** Its position in the slot's value, and its share of the bytes. */
+  readonly at: number
+  bytes: number
 }
 
 /** A cell with tallies of one scope. It is reused once their marks are gone, because no cell can be removed before it expires. */
@@ -58,6 +60,9 @@ interface Slot {
   readonly pool: Pool
   readonly key: string
   tallies: KeptTally[]
+  /** The cell's value and its size, which are kept up to date so that a move need not visit the other tallies. */
+  value: WireValue[]
+  bytes: number
 }
 
 /** The slots of one replica in one partition. There are as many as were ever needed at once. */
@@ -145,10 +150,7 @@ export class MoveTallies {
       marks.some((mark) => this.tagOf(mark) === tag && (operation === 0 || operation >= mark.at))
     slots.open.clear()
     for (const slot of slots.all) {
-      slot.tallies = slot.tallies.filter((tally) => {
-        tally.sums = tally.sums.filter(isNeeded)
-        return tally.sums.length > 0
-      })
+      refill(slot, slot.tallies, isNeeded)
       for (const tally of slot.tallies) alike(slots, tally).push(tally)
       if (slot.tallies.length > 0) continue
       slots.all.delete(slot)
@@ -184,7 +186,7 @@ export class MoveTallies {
     const container = by === scope || (by ?? null)
     // A compensation has the id of its withdrawal, which the save may well contain.
     const named = operationId === undefined || isCompensation ? null : ([storage, operationId] as const)
-    const changed = new Set<Slot>()
+    const changed: Slot[] = []
     for (const change of changes) {
       const subject = { by: container, storage: change.storage, item: change.item, named }
       const tally = this.tallyFor(pool, slots, subject, operation === 0 ? 0 : lacking.length)
@@ -195,13 +197,14 @@ export class MoveTallies {
         if (sum) sum.gain = addQuantities(sum.gain, gain)
         else tally.sums.push({ tag, operation, gain })
       }
-      tally.wire = tallyToWire(tally)
-      changed.add(tally.slot)
+      restate(tally)
+      if (!changed.includes(tally.slot)) changed.push(tally.slot)
     }
     const expiresAtMs = this.expiry()
-    return [...changed].map(({ key, tallies }) => ({
+    return changed.map(({ bytes, key, value }) => ({
       entry: entryOf(pool, key),
-      object: [expiresAtMs, ...tallies.map(({ wire }) => wire)],
+      object: value.with(0, expiresAtMs) as unknown as ObjectValue,
+      objectBytes: bytes,
     }))
   }
 
@@ -210,8 +213,7 @@ export class MoveTallies {
     const candidates = alike(slots, name)
     const open = candidates.findLast(({ slot, storage }) => slot.pool === pool && storage === name.storage)
     if (open && (room === 0 || open.sums.length + room <= MAX_MARKS / 2)) return open
-    const tally: KeptTally = { ...name, slot: this.slotFor(pool, slots), sums: [], wire: [] }
-    tally.slot.tallies.push(tally)
+    const tally = keep(this.slotFor(pool, slots), name, [])
     candidates.push(tally)
     return tally
   }
@@ -225,7 +227,7 @@ export class MoveTallies {
     if (pool.newest?.generation !== generation) pool.newest = { generation, slots: new Map() }
     const newest = pool.newest.slots.get(slots)
     if (newest && slots.all.has(newest) && hasRoom(newest)) return newest
-    const slot = pool.free.pop() ?? { pool, key: this.newKey(pool), tallies: [] }
+    const slot = pool.free.pop() ?? { pool, key: this.newKey(pool), ...emptyContents() }
     slots.all.add(slot)
     pool.newest.slots.set(slots, slot)
     return slot
@@ -270,11 +272,8 @@ export class MoveTallies {
     for (const { key, tallies } of slotsIn(pool.partition, (namespace) => namespace === pool.namespace)) {
       if (fresh.has(key)) continue
       if (!key.startsWith('.')) pool.size = Math.max(pool.size, Number.parseInt(key, 36) + 1)
-      const slot: Slot = { pool, key, tallies: [] }
-      for (const tally of tallies) {
-        const sums = tally.sums.filter(({ tag }) => scopes.has(tag))
-        if (sums.length > 0) slot.tallies.push({ ...tally, slot, sums, wire: tallyToWire(tally) })
-      }
+      const slot: Slot = { pool, key, ...emptyContents() }
+      refill(slot, tallies, ({ tag }) => scopes.has(tag))
       const [first] = slot.tallies
       if (first) this.slotsOf(scopes.get(first.sums[0]!.tag)!).all.add(slot)
       else pool.free.push(slot)
@@ -295,6 +294,35 @@ export class MoveTallies {
     this.tags.set(mark, tag)
     return tag
   }
+}
+
+function emptyContents(): Pick<Slot, 'bytes' | 'tallies' | 'value'> {
+  const value = [0]
+  return { tallies: [], value, bytes: valueBytes(value) }
+}
+
+/** Leaves a slot with those sums of the tallies that are still needed. */
+function refill(slot: Slot, tallies: readonly MoveTally[], isNeeded: (sum: TalliedSum) => boolean): void {
+  Object.assign(slot, emptyContents())
+  for (const tally of tallies) {
+    const sums = tally.sums.filter(isNeeded)
+    if (sums.length > 0) restate(keep(slot, tally, sums))
+  }
+}
+
+function keep(slot: Slot, { by, item, named, storage }: TallyName, sums: TalliedSum[]): KeptTally {
+  const tally = { by, storage, item, named, sums, slot, at: slot.tallies.length + 1, bytes: 0 }
+  slot.tallies.push(tally)
+  return tally
+}
+
+/** Enters the present sums of a tally into the value of its slot. */
+function restate(tally: KeptTally): void {
+  const { at, slot } = tally
+  slot.value[at] = tallyToWire(tally)
+  const bytes = valueBytes(slot.value[at])
+  slot.bytes += bytes - tally.bytes
+  tally.bytes = bytes
 }
 
 /** The open tallies of the same container, item and operation id. */

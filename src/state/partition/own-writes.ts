@@ -37,6 +37,8 @@ export interface OwnWrite {
   readonly compensated?: Quantity
   readonly granted?: readonly [receiver: ReplicaId, amount: Quantity]
   readonly object?: ObjectValue
+  /** Its `valueBytes`, if the caller knows them. */
+  readonly objectBytes?: number
   readonly note?: JournalNote | undefined
 }
 
@@ -259,12 +261,21 @@ export class OwnWrites {
     for (const write of all) this.write(write)
   }
 
-  private write({ entry, deposited, withdrawn, compensated, granted, object, note }: OwnWrite): void {
+  private write({
+    entry,
+    deposited,
+    withdrawn,
+    compensated,
+    granted,
+    object,
+    objectBytes,
+    note,
+  }: OwnWrite): void {
     if (deposited) this.deposit(entry, deposited)
     if (compensated) this.compensate(entry, compensated)
     if (withdrawn) this.withdraw(entry, withdrawn)
     if (granted) this.addGrant(entry, granted[0], granted[1])
-    if (object) this.putObject(entry, object, valueBytes(object))
+    if (object) this.putObject(entry, object, objectBytes ?? valueBytes(object))
     if (note) this.notes.add(this.open, note)
   }
 
