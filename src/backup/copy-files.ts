@@ -11,7 +11,7 @@ const ATTEMPTS = 5
 /** A journal takes back only its last append, so the end of a segment shows whether it has. */
 const COMPARED_BYTES = 64 * 1024
 /** The files that belong to a running process or to one place, and are wrong in any copy. */
-const TRANSIENT = /^(lock|run-.*|control\..*|moved|dashboard\.token|.*\.tmp)$/
+const TRANSIENT = /^(lock|run-.*|control\..*|moved|restored-alone|dashboard\.token|.*\.tmp)$/
 
 type OnProgress = (bytes: number, total: number) => void
 

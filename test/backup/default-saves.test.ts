@@ -175,7 +175,14 @@ t.test('a founder that is restored alone takes players once it has met its peer'
   await lobby.stop()
   renameSync(at('lobby'), at('lost'))
   await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
-  t.equal(await visit(await start({ peers: [mine.node.address] }), 0, 'bob'), 64)
+  const back = await start({ peers: [mine.node.address] })
+  await mine.stop()
+  t.equal(await visit(back, 0, 'bob'), 64)
+  await create('tuesday', ['--storages-only'])
+  t.notOk(
+    existsSync(at('tuesday/restored-alone')),
+    'which would keep a restore of the whole mesh from recovering the group',
+  )
 })
 
 t.test('a restore vouches for no store but those that it has filled', async (t) => {

@@ -219,32 +219,47 @@ for (const isLocked of [false, true])
     },
   )
 
-for (const ending of ['retire', 'replace'] as const)
-  for (const isSaved of [true, false])
-    t.test(
-      `a provisional withdrawal that is compensated after the loss is taken back once: ${ending}, ${isSaved ? 'saved' : 'unsaved'}`,
-      async (t) => {
-        const world = await network(t)
-        const { destroy, keeper, lost, mesh, next, until, vault } = world
-        const { session, state } = await until(lost.loadChunk('farm'))
-        mesh.cut('lost', 'keeper')
-        keeper.storage('vault').withdrawNow(ORE, 100, { mode: 'optimistic' })
-        lost.node
-          .storage('vault')
-          .withdrawNow(ORE, 100, { mode: 'optimistic', scope: session.scope, by: 'chest' })
-        state.chest[ORE] = 100
-        if (isSaved) await until(session.save())
-        await mesh.pass(100)
-        destroy()
-        const server = await world[ending]()
+/** The chunk `farm` has 100 ore by a provisional withdrawal that is bound to be compensated, and its server has lost its disk. */
+async function afterOverdraft(t: Test, isSaved = true) {
+  const world = await network(t)
+  const { destroy, keeper, lost, mesh, until, vault } = world
+  const { session, state } = await until(lost.loadChunk('farm'))
+  mesh.cut('lost', 'keeper')
+  keeper.storage('vault').withdrawNow(ORE, 100, { mode: 'optimistic' })
+  lost.node.storage('vault').withdrawNow(ORE, 100, { mode: 'optimistic', scope: session.scope, by: 'chest' })
+  state.chest[ORE] = 100
+  if (isSaved) await until(session.save())
+  await mesh.pass(100)
+  destroy()
+  async function expectNoOre(server: typeof lost) {
+    const loaded = await until(server.loadChunk('farm'))
+    await until(loaded.session.close())
+    t.same([loaded.state.chest[ORE] ?? 0, loaded.session.debts, vault(ORE)], [0, [], 0n])
+  }
+  return { ...world, expectNoOre }
+}
 
-        for (const each of [next, server, next]) {
-          const loaded = await until(each.loadChunk('farm'))
-          await until(loaded.session.close())
-          t.same([loaded.state.chest[ORE] ?? 0, loaded.session.debts, vault(ORE)], [0, [], 0n])
-        }
-      },
-    )
+for (const endings of [['retire'], ['replace'], ['retire', 'replace']] as const)
+  for (const isSaved of [true, false])
+    t.test(`a compensation after the loss is taken back once: ${endings}, saved: ${isSaved}`, async (t) => {
+      const world = await afterOverdraft(t, isSaved)
+      const { expectNoOre, next, until } = world
+      let server = next
+      for (const ending of endings) server = await world[ending]()
+      await until(server.logIn('bob'))
+      for (const each of [next, server, next]) await expectNoOre(each)
+    })
+
+t.test('a crash of the replacement does not have that compensation taken back again', async (t) => {
+  const { expectNoOre, mesh, next, replace, until } = await afterOverdraft(t)
+  await replace()
+  mesh.stallDisk('lost', { syncMs: 500 })
+  const { session } = await until(next.loadChunk('farm'))
+  mesh.crash('lost', { losePower: true })
+  mesh.heal()
+  await until(session.close())
+  await expectNoOre(await replace())
+})
 
 t.test('a save that was taken over is corrected during play, once its server is retired', async (t) => {
   const { destroy, lost, mesh, next, retire, until } = await network(t)

@@ -35,6 +35,8 @@ export interface LineageFacts {
  * side that it meets first.
  */
 export class Lineage {
+  /** Whether this run has met a member of a Raft group that knew of no restore which this server lacks. */
+  isVouchedFor = false
   /** The group of the latest linked server that had one. */
   private metGroup: string | undefined
 
@@ -55,7 +57,10 @@ export class Lineage {
   linkUp({ features }: Hello): void {
     const origin = originIn(features)
     // A restored backup is on neither side until the mesh has said whether it keeps that server.
-    if (origin?.startsWith(GROUP)) this.metGroup = origin
+    if (!origin?.startsWith(GROUP)) return
+    this.metGroup = origin
+    const [newest] = restoresIn(features)
+    this.isVouchedFor ||= newest === undefined || restoreFeatures(this.facts.restores()).includes(newest)
   }
 
   /** `sent` are the features of this server's hello on the same channel. */
@@ -81,13 +86,6 @@ export class Lineage {
     const { id, isFormer } = this.facts.group()
     if (id !== '') return groupFeature(id, isFormer)
     return this.metGroup ?? (this.facts.isBlank ? BLANK : undefined)
-  }
-
-  /** Whether a linked server is a member of a Raft group, and none knows of a restore that this one lacks. */
-  get isVouchedFor(): boolean {
-    return (
-      this.inherited === undefined && this.linked().some((features) => originIn(features)?.startsWith(GROUP))
-    )
   }
 
   /** The restores of a linked server, while this server's strong store lacks the newest of them. */

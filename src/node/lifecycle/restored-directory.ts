@@ -34,7 +34,7 @@ export async function heedRestore(
   const marked = { ...options, isRestoredAlone: names.includes(RESTORED_ALONE_NAME) }
   if (marked.isRestoredAlone && options.recoverRaft)
     throw new ConfigError(
-      `${dataDir} was restored from a backup, and a group recovered from it would not know that newer saves double items. Recover on a server that was not restored. If there is none, empty the directories, and restore the backups with --whole-mesh`,
+      `${dataDir} was restored from a backup, and a group recovered from it would not know that newer saves double items. Recover on a server that was not restored. If there is none, make a new backup of each server, and restore those with --whole-mesh`,
     )
   return names.includes(REHEARSAL_KEY_NAME) ? isolateRehearsal(marked, environment.disk) : marked
 }
@@ -65,11 +65,8 @@ export function watchRejoining(
         logger.warn({ error }, 'logins will wait for the Raft group after the next start too'),
       )
   })
-  return () => {
-    // The group may have no majority without the vote that the restore has cost.
-    isRejoining &&= !hasMetMember()
-    return isRejoining
-  }
+  // The group may have no majority without the vote that the restore has cost.
+  return () => isRejoining && !hasMetMember()
 }
 
 /** @throws ConfigError, DiskError */

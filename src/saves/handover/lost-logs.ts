@@ -14,7 +14,6 @@ import {
   type MoveTally,
   namespaceOf,
   slotsIn,
-  type TallyHeader,
   tagOf,
 } from '../../durable/checkpoints/tally-cells.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
@@ -25,7 +24,7 @@ import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 import { type NetChange, netTallies, pageOf } from './corrections.js'
 import { DONE, type HandoverAnswer } from './handover-messages.js'
-import { finishLostWithdrawals } from './lost-withdrawals.js'
+import { finishLostWithdrawals, OF_HEIRS } from './lost-withdrawals.js'
 
 /** The most marks whose tallies in other worlds are remembered. */
 const MAX_REMEMBERED = 16_384
@@ -69,7 +68,10 @@ export class LostLogs {
     const { holdsLastWrites, latestRestore, partition } = this.parts
     const shared = partition(SHARED_PARTITION)!
     if (!holdsLastWrites(shared, mark.owner)) return INCOMPLETE
-    const headers = this.headersOf(mark.owner)
+    const own = namespaceOf(shared.ownReplica.replica)
+    const headers = [...headersIn(shared)].filter(
+      ({ namespace, server }) => server === mark.owner && namespace !== own,
+    )
     if (headers.length === 0) return undefined
 
     const worlds = [...new Set(headers.flatMap((header) => header.worlds))].map(partitionOfWorld)
@@ -86,7 +88,7 @@ export class LostLogs {
     const elsewhere = others.length === 0 ? [] : this.fetch(mark, others)
     if (!elsewhere) return busy('it has lost its data, and not every host of its worlds has answered yet')
 
-    const namespaces = new Set(headers.map(({ namespace }) => namespace))
+    const namespaces = new Set([OF_HEIRS, ...headers.map(({ namespace }) => namespace)])
     const here = [shared, ...hosted].flatMap((each) =>
       talliedSince(each, mark, (name) => namespaces.has(name)),
     )
@@ -107,7 +109,8 @@ export class LostLogs {
   answerAsHost({ mark, offset }: HandoverRequest): HandoverAnswer {
     const { holdsLastWrites, hostedPartitions } = this.parts
     const complete = hostedPartitions().filter(
-      (each) => holdsLastWrites(each, mark.owner) && this.finishWithdrawals(each, mark).length === 0,
+      (each) =>
+        holdsLastWrites(each, mark.owner) && finishLostWithdrawals(this.parts, each, mark).length === 0,
     )
     const worlds = complete.filter(({ name }) => name !== SHARED_PARTITION)
     const tallies = worlds.flatMap((each) => talliedSince(each, mark, () => true))
@@ -119,23 +122,9 @@ export class LostLogs {
     )
   }
 
-  private headersOf(lost: string): TallyHeader[] {
-    const shared = this.parts.partition(SHARED_PARTITION)!
-    const own = namespaceOf(shared.ownReplica.replica)
-    return [...headersIn(shared)].filter(({ namespace, server }) => server === lost && namespace !== own)
-  }
-
-  /** As `finishLostWithdrawals`. Every server that holds one of them uses the same namespace. */
-  private finishWithdrawals(partition: Partition, mark: SaveMark): string[] {
-    const [namespace] = this.headersOf(mark.owner)
-      .map((header) => header.namespace)
-      .sort()
-    return namespace === undefined ? [] : finishLostWithdrawals(this.parts, partition, mark, namespace)
-  }
-
-  /** Also asks the other servers to finish theirs. The outcome arrives by replication. */
+  /** As `finishLostWithdrawals`, and asks the other servers to finish theirs. The outcome arrives by replication. */
   private awaitWithdrawals(partition: Partition, mark: SaveMark): string[] {
-    const holders = this.finishWithdrawals(partition, mark)
+    const holders = finishLostWithdrawals(this.parts, partition, mark)
     for (const host of holders.length === 0 ? [] : this.parts.hostsWithTallies(partition.name))
       if (holders.includes(host)) void this.send(host, { step: 'tallies', mark, offset: 0 })
     return holders

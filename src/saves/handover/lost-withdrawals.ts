@@ -17,36 +17,37 @@ import {
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 
+/** The namespace of these tallies, which belongs to no replica. */
+export const OF_HEIRS = 'heirs'
+
 /**
- * Tallies the compensations that this server holds for the save, in a `namespace` of the lost server. Returns the servers that
+ * Tallies the compensations that this server holds for the save. Returns the servers that
  * still have unfinished withdrawals of it in the partition. The tallies are complete once there are none.
  */
 export function finishLostWithdrawals(
   { acknowledge, log, runningTime }: SaveParts,
   partition: Partition,
   { checkpoint: { scope, text } }: SaveMark,
-  namespace: string,
 ): string[] {
   const { own, table } = partition
   const holders = new Set<string>()
   for (const { amount, caller, id, item, replica, state, storage } of unfinishedIn(partition, scope)) {
     const holder = serverOfReplica(replica)
+    holders.add(holder)
     // A session that is open here has long had its handover, and collects its own compensations.
     const isDue = state === 'compensated' && !log.fence.guardOf(scope)
-    if (!isDue || holder !== serverOfReplica(partition.ownReplica.replica)) {
-      holders.add(holder)
-      continue
-    }
+    if (!isDue || holder !== serverOfReplica(partition.ownReplica.replica)) continue
     // The tally goes first, so that whoever sees the acknowledgement has it too. Its key makes a repetition harmless.
     const sums = [{ tag: tagOf(text), operation: 0, gain: subtractQuantities(0, amount) }]
     const tally = tallyToWire({ by: caller?.by ?? null, storage, item, named: null, sums })
-    const entry = table.entry(table.namespace(CellKind.tally, namespace), `.${id}`)
+    const entry = table.entry(table.namespace(CellKind.tally, OF_HEIRS), `.${id}`)
     own.setObject(entry, [Math.ceil(runningTime.nowMs()) + TALLY_KEPT_MS, tally])
-    if (!acknowledge(id)) holders.add(holder)
+    acknowledge(id)
   }
   return [...holders]
 }
 
+/** An outcome counts once it is in the journal, since a crash would otherwise have the compensation collected again. */
 function unfinishedIn(partition: Partition, scope: string): ProvisionalWithdrawal[] {
   const found: ProvisionalWithdrawal[] = []
   for (const { entries, kind } of partition.table.awakeNamespaces()) {
@@ -54,8 +55,8 @@ function unfinishedIn(partition: Partition, scope: string): ProvisionalWithdrawa
     for (const entry of entries.values())
       try {
         const withdrawal = readProvisional(partition, entry)?.withdrawal
-        if (withdrawal?.caller?.scopes.includes(scope) && isUnfinished(withdrawal.state))
-          found.push(withdrawal)
+        if (!withdrawal?.caller?.scopes.includes(scope)) continue
+        if (isUnfinished(withdrawal.state) || partition.own.pendingObject(entry)) found.push(withdrawal)
       } catch (error) {
         // Nobody will ever settle a withdrawal that cannot be read.
         if (!(error instanceof FrameError)) throw error
