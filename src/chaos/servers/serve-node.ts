@@ -224,14 +224,14 @@ function observe(node: MeshNode, witness: Witness, events: Set<string>): void {
 
 async function nodeOptions(params: StartParams, environment: RoutedEnvironment): Promise<MeshNodeOptions> {
   const { clusterId, serverId, secret, dataDir, advertise, routes, found, backend } = params
+  // The others can be dialled only once they have started, and a founder that named them would wait for them before it loads.
+  const peers = found ? [] : Object.keys(routes)
   return {
     clusterId,
     serverId,
     secret: Uint8Array.from(Buffer.from(secret, 'hex')),
     dataDir,
-    ...(backend
-      ? { backend }
-      : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers: Object.keys(routes), found }),
+    ...(backend ? { backend } : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers, found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
     ...(params.isKeeper && { keeper: true }),
     ...(params.isMember && { role: 'member' }),
