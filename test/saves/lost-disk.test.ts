@@ -1,7 +1,7 @@
 // The count after a server has lost its undo log with its disk (U19).
 
 import t, { type Test } from 'tap'
-import { slotsIn, tagOf, tallyFromWire, tallyToWire } from '../../src/durable/checkpoints/tally-cells.js'
+import { slotsIn, tagOf, talliesFromWire, tallyToWire } from '../../src/durable/checkpoints/tally-cells.js'
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { afterReply, nextRequest, type PendingHandover } from '../../src/saves/core/handover.js'
@@ -346,5 +346,8 @@ t.test('the stored form of a tally', async (t) => {
   const tally = { by: true, storage: 'vault', item: GEM, named: ['shop', 'order-1'], sums } as const
   const value = [true, 'vault', GEM, ['shop', 'order-1'], 2796764598572237, 0, 59, 1, 9, 14] as const
   t.same(tallyToWire(tally), value)
-  t.same(tallyFromWire(value), tally)
+  const second = { ...tally, by: 'hopper', named: null, sums: [sums[0]!, { tag: 2, operation: 0, gain: 1 }] }
+  const shortened = ['hopper', null, GEM, null, null, 0, 59, 2, 0, 2] as const
+  t.same(tallyToWire(second, tally), shortened)
+  t.same(talliesFromWire([value, shortened]), [tally, second])
 })

@@ -126,18 +126,14 @@ export class MoveTallies {
 
   /** The cells to write with an operation. */
   ofOperation(operation: ScopedOperation): OwnWrite[] {
-    // All saves of a game in another process share one mark, so each of its operations needs a sum of its own.
-    const isRemote = this.log.keptMarks(operation.scopes[0]!).at(-1)?.stage !== undefined
-    return this.add(operation, isRemote ? operation.number : 0, ({ deposited, withdrawn }) =>
-      subtractQuantities(withdrawn, deposited),
-    )
+    return this.add(operation, true, ({ deposited, withdrawn }) => subtractQuantities(withdrawn, deposited))
   }
 
   /** The cells to write with its undo, which for a single deposit may be that of a `part`. */
   ofUndo(operation: ScopedOperation, part: Quantity): OwnWrite[] {
     const [first, second] = operation.changes
     const isSingleDeposit = second === undefined && first!.withdrawn === 0
-    return this.add(operation, 0, ({ deposited, withdrawn }) =>
+    return this.add(operation, false, ({ deposited, withdrawn }) =>
       isSingleDeposit ? part : subtractQuantities(deposited, withdrawn),
     )
   }
@@ -173,13 +169,16 @@ export class MoveTallies {
 
   private add(
     { by, changes, isCompensation, number, operationId, partition: name, scopes, storage }: ScopedOperation,
-    operation: number,
+    isMove: boolean,
     gainOf: (change: ScopedChange) => Quantity,
   ): OwnWrite[] {
     const scope = scopes[0]!
     const partition = this.ports.partition(name)
-    const lacking = this.log.keptMarks(scope).filter(({ at, kind }) => at <= number && kind !== 'manual')
+    const marks = this.log.keptMarks(scope)
+    const lacking = marks.filter(({ at, kind }) => at <= number && kind !== 'manual')
     if (!partition || lacking.length === 0) return []
+    // All saves of a game in another process share one mark, so each of its operations needs a sum of its own.
+    const operation = isMove && marks.at(-1)!.stage !== undefined ? number : 0
     this.announce(worldOfPartition(name))
     const pool = this.poolOf(partition)
     const slots = this.slotsOf(scope)
@@ -319,7 +318,7 @@ function keep(slot: Slot, { by, item, named, storage }: TallyName, sums: Tallied
 /** Enters the present sums of a tally into the value of its slot. */
 function restate(tally: KeptTally): void {
   const { at, slot } = tally
-  slot.value[at] = tallyToWire(tally)
+  slot.value[at] = tallyToWire(tally, at > 1 ? slot.tallies[0] : undefined)
   const bytes = valueBytes(slot.value[at])
   slot.bytes += bytes - tally.bytes
   tally.bytes = bytes

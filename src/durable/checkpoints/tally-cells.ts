@@ -9,7 +9,8 @@
  *     slot or header that nothing needs:    [expiry]
  *
  * `by` is null for none, and true if it is the key of the scope, as it usually is for a player. `named` is null,
- * or `[storage, operation id]` for a move under an id, which has tallies of its own.
+ * or `[storage, operation id]` for a move under an id, which has tallies of its own. A storage or a tag is null if the slot's
+ * first tally has the same in that position.
  */
 
 import type { WireValue } from '../../base/codec/wire-value.js'
@@ -27,6 +28,7 @@ import { withoutAlias } from './mark.js'
 export const HEADER = ''
 /** The running time for which a tally waits for its save to be loaded. */
 export const TALLY_KEPT_MS = 180 * 24 * 60 * 60 * 1000
+const STORAGE = 1
 const ITEM = 2
 const FIRST_SUM = 4
 
@@ -65,20 +67,25 @@ export function tagOf(mark: string): number {
   return Number.parseInt(contentHash(withoutAlias(mark)).slice(0, 13), 16)
 }
 
-export function tallyToWire({ by, item, named, storage, sums }: MoveTally): WireValue {
-  const fields: WireValue[] = [by, storage, item, named]
-  for (const { gain, operation, tag } of sums) fields.push(tag, operation, wireQuantity(zigzag(gain)))
+/** `first` is the first tally of the slot, unless this one is. */
+export function tallyToWire({ by, item, named, storage, sums }: MoveTally, first?: MoveTally): WireValue {
+  const fields: WireValue[] = [by, storage === first?.storage ? null : storage, item, named]
+  for (const [at, { gain, operation, tag }] of sums.entries())
+    fields.push(tag === first?.sums[at]?.tag ? null : tag, operation, wireQuantity(zigzag(gain)))
   return fields
 }
 
-export function tallyFromWire(fields: readonly WireValue[]): MoveTally {
-  const [by, storage, item, named] = fields as readonly [MoveTally['by'], string, string, MoveTally['named']]
-  const sums: TalliedSum[] = []
-  for (let at = FIRST_SUM; at < fields.length; at += 3) {
-    const gain = unzigzag(readQuantity(fields[at + 2], 'tally.gain'))
-    sums.push({ tag: fields[at] as number, operation: fields[at + 1] as number, gain })
-  }
-  return { by, storage, item, named, sums }
+export function talliesFromWire(all: readonly (readonly WireValue[])[]): MoveTally[] {
+  return all.map((fields) => {
+    const orFirst = (at: number) => fields[at] ?? all[0]![at]
+    const [by, , item, named] = fields as readonly [MoveTally['by'], unknown, string, MoveTally['named']]
+    const sums: TalliedSum[] = []
+    for (let at = FIRST_SUM; at < fields.length; at += 3) {
+      const gain = unzigzag(readQuantity(fields[at + 2], 'tally.gain'))
+      sums.push({ tag: orFirst(at) as number, operation: fields[at + 1] as number, gain })
+    }
+    return { by, storage: orFirst(STORAGE) as string, item, named, sums }
+  })
 }
 
 /** The wire has no negative quantities, so the sign goes into the lowest bit. */
@@ -122,7 +129,7 @@ export function* slotsIn(
     if (kind !== CellKind.tally || !isWanted(name)) continue
     for (const [key, entry] of entries)
       if (key !== HEADER)
-        yield { entry, namespace: name, key, tallies: wiredAt(partition, entry).map(tallyFromWire) }
+        yield { entry, namespace: name, key, tallies: talliesFromWire(wiredAt(partition, entry)) }
   }
 }
 
