@@ -5,6 +5,7 @@ import { slotsIn, tagOf, talliesFromWire, tallyToWire } from '../../src/durable/
 import type { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { afterReply, nextRequest, type PendingHandover } from '../../src/saves/core/handover.js'
+import { lostInsertionsField, lostInsertionsOf } from '../../src/saves/core/save-envelope.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json, move } from '../game-api/virtual-game.js'
 
@@ -350,4 +351,13 @@ t.test('the stored form of a tally', async (t) => {
   const shortened = ['hopper', null, GEM, null, null, 0, 59, 2, 0, 2] as const
   t.same(tallyToWire(second, tally), shortened)
   t.same(talliesFromWire([value, shortened]), [tally, second])
+})
+
+t.test('the stored form of an insertion that is still to be taken back', async (t) => {
+  const open = { text: ORE, amount: 5n, by: 'chest', storage: 'vault', world: undefined }
+  const field = { lostInsertions: [{ text: ORE, amount: '5', storage: 'vault', by: 'chest' }] }
+  const debts = [{ text: ORE, amount: -5n, by: 'chest' }]
+  t.same(lostInsertionsField([open, { ...open, text: GEM }, { ...open, amount: 0n }], debts), field)
+  const lostInsertions = [...field.lostInsertions, { text: ORE, amount: 'some', storage: 'vault' }, null]
+  t.same(lostInsertionsOf({ siloMeshSave: 1, state: {}, debts: [], lostInsertions }), [open])
 })

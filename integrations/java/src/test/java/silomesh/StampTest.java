@@ -2,6 +2,7 @@ package silomesh;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -17,6 +18,13 @@ class StampTest {
         Stamp stamp = Stamp.parse(WITHOUT_LIST);
         assertTrue(stamp.descendsFrom("mark1:lobby:a"));
         assertFalse(stamp.descendsFrom("mark1:mine:b"));
+    }
+
+    @Test
+    void theNumberIsOptionalAndSurvivesBeingStored() {
+        assertNull(Stamp.parse(WITHOUT_LIST).number());
+        Stamp stamp = Stamp.parse("{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"number\":\"0123456789ab:7\"}");
+        assertEquals("0123456789ab:7", Stamp.parse(stamp.bytes()).number());
     }
 
     @Test

@@ -48,6 +48,9 @@ final class StoredSessionTest extends NodeFixture {
         }
     }
 
+    /** The data of the second server, whose name stays bound to its key from one test to the next. */
+    @TempDir
+    static Path directory;
     @TempDir
     Path folder;
     private final String id = UUID.randomUUID().toString();
@@ -86,7 +89,23 @@ final class StoredSessionTest extends NodeFixture {
     }
 
     @Test
-    void aPlayerPlaysOnWhileTheLastServerIsAway(@TempDir Path directory) throws Exception {
+    void anOlderCopyIsRefusedOnAServerThatHasNeverSeenTheSave() throws Exception {
+        SaveStore.Save older = visit(mesh);
+        SaveStore.Save newest = visit(mesh);
+        assertTrue(link.write(scope, new SaveStore.Save(older.state(), older.stamp(), "older"), newest.revision()));
+        try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
+            await(other.connect());
+            assertEquals("SAVE_UNVERIFIABLE", codeOf(InventorySession.builder(other, scope).load(link, new Purse()).ready()));
+            String revision = link.read(scope).orElseThrow().revision();
+            assertTrue(link.write(scope, new SaveStore.Save(newest.state(), newest.stamp(), "newest"), revision));
+            assertEquals(34, visit(other).state()[0]);
+        } finally {
+            command("stop");
+        }
+    }
+
+    @Test
+    void aPlayerPlaysOnWhileTheLastServerIsAway() throws Exception {
         command("unguard " + scope.id());
         try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
             await(other.connect());
@@ -202,6 +221,16 @@ final class StoredSessionTest extends NodeFixture {
         };
         step.run();
         await(held);
+    }
+
+    /** Stores ten gems, and returns the save after the logout. */
+    private SaveStore.Save visit(SiloMeshClient client) throws Exception {
+        InventorySession session = InventorySession.builder(client, scope).load(link, new Purse());
+        await(session.ready());
+        await(session.storage(id).insert(GEM, 10));
+        session.close();
+        await(session.ended());
+        return link.read(scope).orElseThrow();
     }
 
     private SessionBuilder impatient(SiloMeshClient client) {
