@@ -1,6 +1,7 @@
 import { AbortedError } from '../base/model/errors.js'
 import type { LiveWrite } from '../base/model/store-token.js'
 import { onAbort } from '../base/util/abort.js'
+import { RESTORED_ALONE_NAME } from '../node/lifecycle/restored-directory.js'
 import { digestOf, type HashedFile, hashTree } from '../platform/tree-digest.js'
 import type { CommandContext } from '../terminal/context.js'
 import { ProgressBar } from '../terminal/progress-bar.js'
@@ -67,7 +68,11 @@ export async function dumpSaves(
   }
   findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined, writes, isOwnPlace))
   const faults = [...(isOwnPlace ? [] : faultsOfEmpty(places)), ...findings.flatMap((each) => each.faults)]
-  const server = holding.server.serverId
+  const { dataDir, serverId: server } = holding.server
+  if ((await disk.list(dataDir)).includes(RESTORED_ALONE_NAME))
+    faults.push(
+      'saves that may be newer than its storages, since it has not rejoined its group after a restore',
+    )
   const gaps = [
     ...outcome.gaps,
     ...faults.map((fault) => ({ server, kind: 'copy', detail: `was copied with ${fault}` })),

@@ -21,7 +21,7 @@ export class HoldingServer {
 
   constructor(
     private readonly context: CommandContext,
-    private readonly dataDir: string,
+    readonly dataDir: string,
     readonly serverId: string,
   ) {
     this.client = new ControlClient(routes, dataDir)

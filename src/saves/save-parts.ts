@@ -95,6 +95,8 @@ export interface SaveParts extends CheckpointParts {
   readonly awaitsStrongStore: () => boolean
   /** Whether a server of that name has ever been retired or has left. */
   readonly hasEverDeparted: (server: string) => boolean
+  /** Whether the original of this server's directory may still run, as far as an operator has said. */
+  readonly hasOtherCopy: () => boolean
   /** Whether this server holds all that any other does of the writes of a lost server, or of its own predecessor. */
   readonly holdsLastWrites: (partition: Partition, server: string) => boolean
   readonly hostedPartitions: () => readonly Partition[]

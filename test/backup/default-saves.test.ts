@@ -176,6 +176,7 @@ t.test('a founder that is restored alone takes players once it has met its peer'
   renameSync(at('lobby'), at('lost'))
   await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
   const back = await start({ peers: [mine.node.address] })
+  t.match(await create('doubtful'), { exitCode: 1, stdout: /may be newer than its storages/ })
   await mine.stop()
   t.equal(await visit(back, 0, 'bob'), 64)
   await create('tuesday', ['--storages-only'])

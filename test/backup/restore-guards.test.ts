@@ -44,7 +44,7 @@ t.test('no server starts on a restore that has not finished', async (t) => {
   await silo(['backup', 'create', backup, '-d', join(mesh.directory, 'a'), '--storages-only'])
   await node.stop()
   const message = /has not finished.* empty this directory/
-  for (const [index, words] of [[], ['--whole-mesh', '--yes'], ['--rehearsal']].entries()) {
+  for (const [index, words] of [['--yes'], ['--whole-mesh', '--yes'], ['--rehearsal']].entries()) {
     const dataDir = join(mesh.directory, `restored-${index}`)
     const states = await statesDuring(backup, dataDir, words)
     t.ok(states.length > 1)

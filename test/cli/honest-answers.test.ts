@@ -48,8 +48,8 @@ t.test('a leave whose peer falls silent is an error, and can be repeated', async
   const core = coreOf(game)
   void core.stop({ depart: true })
   mesh.crash('hub')
-  const leave = reportHandlers(game, core.environment.scheduler).leave as () => Promise<unknown>
-  await t.rejects(mesh.passUntil(leave()), /departure is not complete.*start it again/)
+  const leave = reportHandlers(game, core.environment.scheduler).leave as (input: object) => Promise<unknown>
+  await t.rejects(mesh.passUntil(leave({})), /departure is not complete.*start it again/)
   const hub = await mesh.start('hub')
   const again = await mesh.start('game')
   await mesh.pass(20_000)

@@ -181,7 +181,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     const copy = host(t, 'founder', 'found')
     t.equal(await copy.next(), 'started')
     await until(() => copy.log.includes('is a copy'))
-    t.match(await copy.ask(open), /SAVE_UNVERIFIABLE/)
+    t.match(await copy.ask(open), /SAVE_OWNER_UNAVAILABLE/)
     const steps = /is a copy.*/.exec(copy.log)![0].match(/(?<=`)silo-mesh [^`]+/g)!
     for (const step of steps) t.match(await copy.ask(step), /^done/, step)
     t.same([await copy.ask(open), await copy.ask('take')], ['open', '1'])

@@ -155,6 +155,23 @@ for (const [ending, world] of [
     },
   )
 
+t.test(
+  'a copy corrects the saves of its original only once an operator has said that it is gone',
+  async (t) => {
+    const { lost, mesh, replace, until } = await network(t)
+    const { session } = await until(lost.loadChunk('farm'))
+    await until(session.storage('vault', { by: 'chest' }).take(ORE, 7))
+    await mesh.pass(200)
+    mesh.crash('lost')
+    Object.assign(mesh.diskOf('lost').place, { machine: 'another', node: '2' })
+
+    const copy = await replace()
+    await t.rejects(until(copy.loadChunk('farm')), { code: 'SAVE_OWNER_UNAVAILABLE', message: /reclaim/ })
+    await until(copy.node.members.takeOver())
+    t.same((await until(copy.loadChunk('farm'))).state.chest, { [GEM]: 100, [ORE]: 7 })
+  },
+)
+
 t.test('the first save of a server waits until a peer knows that it tallies', async (t) => {
   const { destroy, lost, replace, until } = await network(t)
   await until(lost.loadChunk('idle'))

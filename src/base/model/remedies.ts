@@ -11,7 +11,7 @@ export const lostCheckpointsRemedy = (scope: string): string =>
 
 /** Every step by which a server works again after it was moved, and has started as a copy. */
 export const startedAsCopyRemedy = (serverId: string): string =>
-  'If the original is gone for good: (1) `silo-mesh reclaim` unlocks its items. ' +
+  'If the original is gone for good: (1) `silo-mesh reclaim` unlocks its items and its open saves. ' +
   '(2) If `silo-mesh raft peers` shows no leader although all other servers run, stop this one, and `silo-mesh raft recover --accept-data-loss` restores the Raft group; if another server has a higher applied index, do that there instead. ' +
-  `(3) \`silo-mesh saves accept --yes --server ${serverId}\` lets the saves that this server now refuses load as they are. ` +
+  `(3) If this server still refuses saves, \`silo-mesh saves accept --yes --server ${serverId}\` lets them load as they are. ` +
   'To be asked before this happens again, set `confirmMoves` (`confirm_moves` in config.json); in a container, set `onlyCopy` (`only_copy` in config.json)'

@@ -11,11 +11,12 @@ const ANSWERS_SINCE_VERSION = '1.0.0'
 /** What the handover of a save needs of the mesh when the save's server has lost its undo log. */
 export function tallyParts(
   core: NodeCore,
-): Pick<SaveParts, 'holdsLastWrites' | 'hostedPartitions' | 'hostsWithTallies'> {
+): Pick<SaveParts, 'hasOtherCopy' | 'holdsLastWrites' | 'hostedPartitions' | 'hostsWithTallies'> {
   const { config, directory, view } = core
   const canAnswer = (host: string) =>
     !isOlderVersion(directory.get(host)?.version ?? ANSWERS_SINCE_VERSION, ANSWERS_SINCE_VERSION)
   return {
+    hasOtherCopy: () => core.durableState.hasOtherCopy,
     holdsLastWrites: (partition, server) => holdsLastWrites(core, partition, server),
     hostedPartitions: () => [...core.partitions()].filter(({ takes }) => takes === 'everything'),
     hostsWithTallies(partition) {

@@ -29,6 +29,9 @@ import { finishLostWithdrawals, OF_HEIRS } from './lost-withdrawals.js'
 /** The most marks whose tallies in other worlds are remembered. */
 const MAX_REMEMBERED = 16_384
 const INCOMPLETE = busy('it has lost its data, and not every server has said which of its writes it holds')
+const ORIGINAL_MAY_RUN = busy(
+  'its data directory is a copy or a backup. If the original is gone for good, run `silo-mesh reclaim` on it',
+)
 
 type Send = (server: string, request: HandoverRequest) => Promise<HandoverAnswer | undefined>
 
@@ -73,6 +76,8 @@ export class LostLogs {
       ({ namespace, server }) => server === mark.owner && namespace !== own,
     )
     if (headers.length === 0) return undefined
+    // An original that still runs would undo the same moves.
+    if (mark.owner === this.parts.serverId && this.parts.hasOtherCopy()) return ORIGINAL_MAY_RUN
 
     const worlds = [...new Set(headers.flatMap((header) => header.worlds))].map(partitionOfWorld)
     const hosted = this.parts.hostedPartitions().filter(({ name }) => worlds.includes(name))

@@ -17,12 +17,15 @@ import {
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 
+/** `isPending` says that this server's latest write of it has yet to reach the journal. */
+type Unfinished = ProvisionalWithdrawal & { readonly isPending: boolean }
+
 /** The namespace of these tallies, which belongs to no replica. */
 export const OF_HEIRS = 'heirs'
 
 /**
- * Tallies the compensations that this server holds for the save. Returns the servers that
- * still have unfinished withdrawals of it in the partition. The tallies are complete once there are none.
+ * Tallies the compensations that this server holds for the save. Returns the servers that still have unfinished withdrawals of it in the
+ * partition. The tallies are complete once there are none.
  */
 export function finishLostWithdrawals(
   { acknowledge, log, runningTime }: SaveParts,
@@ -31,11 +34,14 @@ export function finishLostWithdrawals(
 ): string[] {
   const { own, table } = partition
   const holders = new Set<string>()
-  for (const { amount, caller, id, item, replica, state, storage } of unfinishedIn(partition, scope)) {
+  for (const { amount, caller, id, isPending, item, replica, state, storage } of unfinishedIn(
+    partition,
+    scope,
+  )) {
     const holder = serverOfReplica(replica)
     holders.add(holder)
     // A session that is open here has long had its handover, and collects its own compensations.
-    const isDue = state === 'compensated' && !log.fence.guardOf(scope)
+    const isDue = state === 'compensated' && !isPending && !log.fence.guardOf(scope)
     if (!isDue || holder !== serverOfReplica(partition.ownReplica.replica)) continue
     // The tally goes first, so that whoever sees the acknowledgement has it too. Its key makes a repetition harmless.
     const sums = [{ tag: tagOf(text), operation: 0, gain: subtractQuantities(0, amount) }]
@@ -48,15 +54,16 @@ export function finishLostWithdrawals(
 }
 
 /** An outcome counts once it is in the journal, since a crash would otherwise have the compensation collected again. */
-function unfinishedIn(partition: Partition, scope: string): ProvisionalWithdrawal[] {
-  const found: ProvisionalWithdrawal[] = []
+function unfinishedIn(partition: Partition, scope: string): Unfinished[] {
+  const found: Unfinished[] = []
   for (const { entries, kind } of partition.table.awakeNamespaces()) {
     if (kind !== CellKind.provisional) continue
     for (const entry of entries.values())
       try {
         const withdrawal = readProvisional(partition, entry)?.withdrawal
         if (!withdrawal?.caller?.scopes.includes(scope)) continue
-        if (isUnfinished(withdrawal.state) || partition.own.pendingObject(entry)) found.push(withdrawal)
+        const isPending = partition.own.pendingObject(entry) !== undefined
+        if (isUnfinished(withdrawal.state) || isPending) found.push({ ...withdrawal, isPending })
       } catch (error) {
         // Nobody will ever settle a withdrawal that cannot be read.
         if (!(error instanceof FrameError)) throw error
