@@ -68,7 +68,9 @@ function travel(
     )
 
   const moveOn = (): void => {
-    if (run.nowUs >= untilUs && lanes[0]!.lendStore && store.row.mark !== undefined) {
+    // A server that has lost its disk no longer knows which saves it had open, so only a login reconciles those.
+    const mayStayAway = lanes[0]!.lendStore && !run.options.lostDisk
+    if (run.nowUs >= untilUs && mayStayAway && store.row.mark !== undefined) {
       store.troubleShare = 0
       for (const lane of lanes) lane.restart()
       stayAway()

@@ -39,7 +39,8 @@ export function loseOneDisk(run: Run): void {
     const sureUs = run.nowUs - SURE_SHARE * shortestWaitMs() * 1_000
     for (const server of plan.candidates.map((number) => cluster.servers[number]!)) {
       const { node, number } = server
-      const written = node && writtenBy(run, node)
+      const isSettled = node && (pasts.get(number)?.length || !hasUnnumberedWrites(node))
+      const written = isSettled ? writtenBy(run, node) : undefined
       const past = written ? [...(pasts.get(number) ?? []), written] : []
       while (past[1] && past[1].atUs <= sureUs) past.shift()
       pasts.set(number, past)
@@ -76,12 +77,15 @@ function writtenBy(run: Run, node: MeshNode): Written | undefined {
   const partitions = [...durableState.partitions.byName.values()]
   const peers = [...gossip.replicator.peers.keys()]
   const hasPeers = partitions.every(({ name }) => peers.some((peer) => view.isKnown(peer, name)))
-  const { committer } = durableState
-  // A full disk keeps the writes from before the numbering began unnumbered, although saves may contain them.
-  const isNumbering = !committer.numberingHeld && partitions.every((each) => committer.held.count(each) === 0)
-  if (!hasPeers || !readiness.reached || !isNumbering) return undefined
+  if (!hasPeers || !readiness.reached || durableState.committer.numberingHeld) return undefined
   const numbers = new Map(partitions.map((each) => [each.name, each.known(each.ownReplica.replica)]))
   return { atUs: run.nowUs, numbers }
+}
+
+/** Saves may contain the writes from before the numbering began, and a slow or full disk keeps those without a number for long. */
+function hasUnnumberedWrites(node: MeshNode): boolean {
+  const { committer, partitions } = coreOf(node).durableState
+  return [...partitions.byName.values()].some((each) => committer.unnumberedEntries(each) > 0)
 }
 
 function isAcknowledged(node: MeshNode, { numbers }: Written): boolean {
