@@ -104,7 +104,7 @@ export abstract class LoggedStore implements StrongStore {
 
   /** The state machine has been replaced by a snapshot. */
   restored(): void {
-    this.client.restored()
+    this.client.restored((id) => this.machine.sessionName(id))
     this.resetWatches()
   }
 

@@ -60,6 +60,7 @@ export class StrongClient {
   /** The reason for a timeout that the owner of this client knows, such as a mesh in which no group was founded. */
   explainTimeout: () => Error | undefined = () => undefined
   private session: number | undefined
+  private sessionName: string | undefined
   private openingName: string | undefined
   private nextSequence = 1
   /** A command is removed by its outcome or its timeout. Beyond `MAX_PENDING_COMMANDS`, calls are refused. */
@@ -174,6 +175,7 @@ export class StrongClient {
       result.status === 'session' &&
       command.includes(this.openingName ?? null)
     ) {
+      this.sessionName = this.openingName
       this.openingName = undefined
       this.session = result.session
       this.attemptAll()
@@ -199,7 +201,9 @@ export class StrongClient {
    * Called when a snapshot has replaced log entries. Results from those entries are recovered by resending the
    * commands.
    */
-  restored(): void {
+  restored(nameOfSession: (id: number) => string | undefined): void {
+    // In a history that has replaced a lost one, another server may have got this id. Its results would pass for this one's.
+    if (this.session !== undefined && nameOfSession(this.session) !== this.sessionName) this.sessionLost()
     // When one of these entries opened a session, this server never learns its id: open another one.
     this.openingName = undefined
     for (const command of this.commands.values()) command.nextAttemptMs = 0
