@@ -207,4 +207,11 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [79378238898176, 'factory+rounds', "a machine's take is late for its disk"],
   [10920905375744, 'take-overs+keepers', 'a login is aborted while it reads its save once more'],
   [108540874031104, 'withdrawals+sick', 'a far server copies a megabyte in the smallest pages'],
+  [44543456346112, 'backends', 'two servers have one session id after the backend has gone back'],
+  [10692459560960, 'storage-mod', 'a machine is built a moment after a full disk'],
+  [117993185378304, 'last-holder-hunt', 'an audit meets a duplicate while replicas are being folded'],
+  [109676061327360, 'take-overs+lost', 'a disk is about to be lost while its held writes are being numbered'],
+  [33573438455808, 'claimed-saves+lost', 'a player of a lost server would stay away'],
+  [221, 'repeated-ids+lost', 'a provisional withdrawal is compensated, and its server loses its disk'],
+  [56, 'repeated-ids+lost', 'an unsaved compensation has the id of a saved withdrawal'],
 ]

@@ -90,7 +90,6 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'grants-to-folded-replicas-are-lost': 8,
   'groups-that-share-a-session-stay-apart': 5,
   'of-two-groups-both-end': 3,
-  'only-a-reversal-frees-an-id': 13,
   'only-the-next-holder-of-a-lock-is-warned': 16,
   'partners-outlive-a-member-of-their-group': 31,
   'raft-acknowledges-before-persist': 46,

@@ -22,16 +22,14 @@ export function explainedBy(
   const repeated = oversights.reduce((all, each) => all | (each.repeatedWithdrawals?.(books) ?? 0n), 0n)
   // The debt for items that were handed out or subtracted twice keeps every provisional withdrawal open (W4).
   const undecided = books.stock < books.sum('withdraw', repeated) ? books.sum('overdraw', ~hidden) : 0
+  // A hidden refund is missing on one side, or is made twice.
+  const ofRefunds = books.sum('refund', hidden)
   if (error === 'deficit')
-    return books.sum('deposit', hidden) + books.sum('withdraw', repeated) + ofOverdraws + undecided
+    return (
+      ofRefunds + books.sum('deposit', hidden) + books.sum('withdraw', repeated) + ofOverdraws + undecided
+    )
   const claimed = books.claims
     .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
     .reduce((sum, { amount }) => sum + amount, 0)
-  return (
-    books.sum('withdraw', hidden) +
-    books.sum('grant', hidden) +
-    books.sum('refund', hidden) +
-    ofOverdraws +
-    claimed
-  )
+  return books.sum('withdraw', hidden) + books.sum('grant', hidden) + ofRefunds + ofOverdraws + claimed
 }

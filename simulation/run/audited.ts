@@ -25,7 +25,9 @@ export async function audited(
     })
     await pass(2 * TRY_MS, () => found.length > tries)
     if (found.length === tries) run.fail('A1', `the audit by ${auditor.name} does not end`, auditor.number)
-    else if (last()?.outcome === 'mismatch') break
+    // A duplicate makes a mismatch of an audit that may yet be completed.
+    else if (last()?.outcome === 'mismatch' && !last()!.servers.some(({ state }) => state === 'undecided'))
+      break
   }
   const audit = last()
   if (audit) run.checked('A1')

@@ -45,10 +45,10 @@ export function drawDormancy(random: SeededRandom): DormancyLimits | undefined {
   }
 }
 
-/** A new server copies 48 pages in a round trip. With the smallest pages, the packs of large batches would take minutes on a far link. */
+/** A new server copies 48 pages in a round trip. With the smallest pages, large packs would take minutes on a far link. */
 export function withCopiesInTime(options: RunOptions): RunOptions {
-  const { batchShare, dormancy, network } = options
-  if (!dormancy || batchShare === 0 || network.maxLatencyUs < FAR_LATENCY_US) return options
+  const { dormancy, network } = options
+  if (!dormancy || network.maxLatencyUs < FAR_LATENCY_US) return options
   return { ...options, dormancy: { ...dormancy, pageBytes: Math.max(dormancy.pageBytes, 512) } }
 }
 

@@ -1,4 +1,5 @@
 import { inspect } from '../../../src/node/inspect.js'
+import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { Agreement } from '../../run/agreement.js'
 import { strongOf, strongStoreOf } from '../../strong/access.js'
@@ -73,6 +74,9 @@ export class Mod {
       run.openQuestions().some(({ server, what }) => server === number && what === ACTION)
         ? 'waits'
         : undefined,
+    )
+    await stage.eventually('O1', 'all disks are trusted again', (_, node) =>
+      coreOf(node).disk.isAside ? 'stands aside' : undefined,
     )
     await stage.eventually('C3', 'the strong store is whole', (server, node) =>
       this.#whyNotWhole(server, node),
