@@ -5,7 +5,7 @@ export const COVERING = wordsOf(`
   mixed:60 strong:20 withdrawals:20 items:10 grant-hunt:20 partial-view-hunt:8 term-hunt:8
   membership-hunt:4 membership:15 reporter-hunt:3 lost-disk-hunt:4 snapshot-hunt:4 founders:6 transfers:8
   renames:10 upper-case:3 retries:4 repeated-ids:4 retired-ids:1 requests:4 chests:8 containers:6 saves:6
-  take-overs:34 fair:4 claimed-saves:6 reads:12 joins:8 mixed+packs:8 items+packs:3 withdrawals+packs:4
+  take-overs:65 fair:4 claimed-saves:6 reads:12 joins:8 mixed+packs:8 items+packs:3 withdrawals+packs:4
   freeing+packs:1 membership+packs:2 worlds+packs:2 expiry:10 altered-cells:6 alone:6 long-lives:1
   copy-hunt:12 older-copy-hunt:3 lock-hunt:16 checkpoints:4 crossings:4 last-holder-hunt:3 backends:14 distant:2
   moves:4 worlds:9 world-hunt:2 rollbacks:4 checkpoints+keepers:3 saves+keepers:2 take-overs+keepers:2
