@@ -200,11 +200,8 @@ export class Circumstances {
   /** The replica's writes now have two branches with the same numbers, and each server sees only one. */
   restoredUnnoticed({ partition, replica }: Server): void {
     const common = this.books.upTo(replica, partition.ownReplica.known)
-    this.overlooked({
-      hole: 'unnoticed-restore',
-      moves: (books) => books.madeBy((by) => by === replica) & ~common,
-      claimant: replica,
-    })
+    const moves = (books: Books) => books.madeBy((by) => by === replica) & ~common
+    this.overlooked({ hole: 'unnoticed-restore', moves, forgottenMoves: moves, claimant: replica })
   }
 
   /** Call it once the mesh has healed. */

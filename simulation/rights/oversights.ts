@@ -7,6 +7,8 @@ export interface Oversight<Hole> {
   readonly moves: (books: Books) => Moves
   /** A replica whose claims were hidden too. */
   readonly claimant?: ReplicaId
+  /** The moves that their own replica has forgotten, so that it may confirm a withdrawal which it had compensated. */
+  readonly forgottenMoves?: (books: Books) => Moves
   /** The withdrawals that two rival folds both subtract. */
   readonly repeatedWithdrawals?: (books: Books) => Moves
 }
@@ -22,8 +24,8 @@ export function explainedBy(
   const repeated = oversights.reduce((all, each) => all | (each.repeatedWithdrawals?.(books) ?? 0n), 0n)
   // The debt for items that were handed out or subtracted twice keeps every provisional withdrawal open (W4).
   const undecided = books.stock < books.sum('withdraw', repeated) ? books.sum('overdraw', ~hidden) : 0
-  // A hidden refund is missing on one side, or is made twice.
-  const ofRefunds = books.sum('refund', hidden)
+  const forgotten = oversights.reduce((all, each) => all | (each.forgottenMoves?.(books) ?? 0n), 0n)
+  const ofRefunds = books.sum('refund', forgotten)
   if (error === 'deficit')
     return (
       ofRefunds + books.sum('deposit', hidden) + books.sum('withdraw', repeated) + ofOverdraws + undecided
@@ -31,5 +33,11 @@ export function explainedBy(
   const claimed = books.claims
     .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
     .reduce((sum, { amount }) => sum + amount, 0)
-  return books.sum('withdraw', hidden) + books.sum('grant', hidden) + ofRefunds + ofOverdraws + claimed
+  return (
+    books.sum('withdraw', hidden) +
+    books.sum('grant', hidden) +
+    books.sum('refund', hidden) +
+    ofOverdraws +
+    claimed
+  )
 }

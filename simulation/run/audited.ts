@@ -25,14 +25,21 @@ export async function audited(
     })
     await pass(2 * TRY_MS, () => found.length > tries)
     if (found.length === tries) run.fail('A1', `the audit by ${auditor.name} does not end`, auditor.number)
-    // A duplicate makes a mismatch of an audit that may yet be completed.
-    else if (last()?.outcome === 'mismatch' && !last()!.servers.some(({ state }) => state === 'undecided'))
-      break
+    else if (last()!.outcome === 'mismatch' && !isOnlyIncomplete(last()!)) break
   }
   const audit = last()
   if (audit) run.checked('A1')
   const fault = audit && faultIn(run, audit)
   if (fault) run.fail('A1', `the audit by ${auditor.name} ends ${audit.outcome}: ${fault}`, auditor.number)
+}
+
+/** A duplicate makes a mismatch of an audit that has found nothing else, and that a later try may complete. */
+function isOnlyIncomplete({ duplicates, otherGroups, servers }: MeshAudit): boolean {
+  const areSound = servers.every((server) =>
+    isSoundButOverdrawn(server.state === 'undecided' ? { ...server, state: 'equal' } : server),
+  )
+  const isUndecided = servers.some(({ state }) => state === 'undecided')
+  return duplicates.length > 0 && otherGroups.length === 0 && areSound && isUndecided
 }
 
 function faultIn(run: Run, { duplicates, outcome, servers }: MeshAudit): string | undefined {

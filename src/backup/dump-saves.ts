@@ -34,6 +34,8 @@ export async function dumpSaves(
   const { disk } = context.environment
   for (const index of dumps.keys())
     await disk.makeDirectory(`${backup}/${folderOfPlace(index, dumps.length)}`)
+  // The server may rejoin while the saves are being copied, and its storages are copied before that.
+  const isRestoredAlone = (await disk.list(holding.server.dataDir)).includes(RESTORED_ALONE_NAME)
   const { known, outcome, writes } = await dumpUnderHold(context, dumps, holding)
   const progress = new ProgressBar(context, 'checking the saves', 1)
   const files = await hashTree(`${backup}/${SAVES_FOLDER}`, {
@@ -68,8 +70,8 @@ export async function dumpSaves(
   }
   findings.push(checkKnownStores(known, places.length > 0 ? copies : undefined, writes, isOwnPlace))
   const faults = [...(isOwnPlace ? [] : faultsOfEmpty(places)), ...findings.flatMap((each) => each.faults)]
-  const { dataDir, serverId: server } = holding.server
-  if ((await disk.list(dataDir)).includes(RESTORED_ALONE_NAME))
+  const server = holding.server.serverId
+  if (isRestoredAlone)
     faults.push(
       'saves that may be newer than its storages, since it has not rejoined its group after a restore',
     )

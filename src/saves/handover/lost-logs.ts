@@ -30,7 +30,7 @@ import { finishLostWithdrawals, OF_HEIRS } from './lost-withdrawals.js'
 const MAX_REMEMBERED = 16_384
 const INCOMPLETE = busy('it has lost its data, and not every server has said which of its writes it holds')
 const ORIGINAL_MAY_RUN = busy(
-  'its data directory is a copy or a backup. If the original is gone for good, run `silo-mesh reclaim` on it',
+  'another copy of its data directory may still run, such as the original of a backup. If that one is gone for good, run `silo-mesh reclaim` on this one',
 )
 
 type Send = (server: string, request: HandoverRequest) => Promise<HandoverAnswer | undefined>
