@@ -158,7 +158,7 @@ t.test('a kept server that starts first loads no save before it knows of the res
   ])
   await silo(['backup', 'restore', at('of-mine'), '-d', at('mine')])
 
-  const kept = await start({ peers: [] }, 'mine', false)
+  const kept = await start({ found: true }, 'mine', false)
   const login = t.rejects(visit(kept), NEWER)
   await setTimeout(500)
   await start({ peers: [kept.node.address] })

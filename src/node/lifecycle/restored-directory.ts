@@ -31,8 +31,10 @@ export async function heedRestore(
   if (dataDir === undefined) return options
   const names = await namesIn(environment.disk, dataDir)
   if (names.includes(UNFINISHED_RESTORE_NAME) && !ofRestores.has(environment)) throw unfinished(dataDir)
-  const marked = { ...options, isRestoredAlone: names.includes(RESTORED_ALONE_NAME) }
-  if (marked.isRestoredAlone && options.recoverRaft)
+  const isRestoredAlone = names.includes(RESTORED_ALONE_NAME)
+  // Its mesh has had a group. A new one would know nothing of the restore, and pass for the one to rejoin.
+  const marked = isRestoredAlone ? { ...options, isRestoredAlone, found: false } : options
+  if (isRestoredAlone && options.recoverRaft)
     throw new ConfigError(
       `${dataDir} was restored from a backup, and a group recovered from it would not know that newer saves double items. Recover on a server that was not restored. If there is none, make a new backup of each server, and restore those with --whole-mesh`,
     )
