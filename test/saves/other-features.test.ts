@@ -136,7 +136,7 @@ t.test('operations in a world that the server has dropped become corrections', a
   t.same([after.diamonds, hub.storage('mine', { world: 'nether' }).quantity(DIAMOND)], [54, 10n])
 })
 
-t.test('a server that has lost its journal does not vouch for a save', async (t) => {
+t.test('a server that has lost its journal corrects a save by its tallies', async (t) => {
   await using mesh = new TestMesh()
   const hub = await mesh.start('hub')
   const file = new SaveFile()
@@ -147,10 +147,8 @@ t.test('a server that has lost its journal does not vouch for a save', async (t)
   mesh.crash('game')
   await mesh.pass(30_000)
   await mesh.start('game', memoryOnly)
-  await t.rejects(mesh.passUntil(new Login(hub, file).open()), {
-    code: 'SAVE_UNVERIFIABLE',
-    serverId: 'game',
-  })
+  await mesh.passUntil(new Login(hub, file).open())
+  t.equal(file.diamonds, 64 - 10)
 })
 
 t.test(

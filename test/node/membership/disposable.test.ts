@@ -47,7 +47,7 @@ t.test('a lost disposable server is retired without an operator, and no other ki
   t.equal(await locked(), 0)
   t.equal(await mesh.takeAll(keeper), 60n)
   t.equal(await dirtOf('ann'), 4)
-  t.ok(mesh.hasLogged(/^keeper: server match cannot reconcile the save of player:ann/))
+  t.notOk(mesh.hasLogged(/cannot reconcile the save/))
 })
 
 t.test(

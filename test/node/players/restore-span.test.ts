@@ -189,13 +189,14 @@ for (const [history, reason] of [
   })
 
 t.test('a save that was put back to an older copy needs consent for the sessions that follow', async (t) => {
-  const { a, b, bank, c, lose, play, restore, store, zone } = await network(t)
+  const { a, b, bank, c, lose, mesh, play, restore, store, zone } = await network(t)
   const without = await zone('zone', { ledger: false })
   await play(b)
   const older = (await store.of('steve').read<object>())!
   const to = await play(a)
   const replaces = (await store.of('steve').read())!.mark!
   await store.of('steve').write({ state: older.state, mark: older.mark! }, { replaces })
+  await mesh.passUntil(without.saves.acceptances.accept({ player: 'steve' }, {}))
   await play(without, bank(30))
   await play(c, lose)
   await t.rejects(restore(to), /server zone keeps no ledger/)
