@@ -200,7 +200,12 @@ export class Circumstances {
   /** The replica's writes now have two branches with the same numbers, and each server sees only one. */
   restoredUnnoticed({ partition, replica }: Server): void {
     const common = this.books.upTo(replica, partition.ownReplica.known)
-    const moves = (books: Books) => books.madeBy((by) => by === replica) & ~common
+    // A fold that it has forgotten was the last trace of the moves which it carried.
+    const isFoldKept = (former: ReplicaId) => partition.folds.isFolded(former)
+    const ofFolds = this.foldedReplicas.get(replica)?.every(isFoldKept)
+      ? 0n
+      : (this.folded.get(replica) ?? 0n)
+    const moves = (books: Books) => (books.madeBy((by) => by === replica) & ~common) | ofFolds
     this.overlooked({ hole: 'unnoticed-restore', moves, forgottenMoves: moves, claimant: replica })
   }
 

@@ -85,6 +85,18 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['unnoticed-restore'],
     steps: `deposit a 2; calm; backup a; withdraw a 2; commit a; send a c; rewind a; link a b; wait a`,
   },
+  'a compensation that its restored server has forgotten': {
+    needs: ['unnoticed-restore'],
+    steps: `deposit b 2; grant b a 2; wipe a; overdraw b 1; commit b; start a; link a b; backup b; commit a;
+      send a b a@2; settle b; commit b; send b c b@1; rewind b; link a b; wait b; commit b`,
+  },
+  'a fold that its restored heir has forgotten': {
+    needs: ['unnoticed-restore'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; backup a; withdraw a 2; commit a; send a c;
+      rewind a; link a c; retire b a@1; backup c; report b; commit c; apply c; report c; apply b;
+      report b; apply c; tick c; commit c; tick c; commit c; send c b; rewind c; link a b; link a c;
+      tick b; commit b; send b a b@1; wait c; send a c b@1`,
+  },
   'a restore while all peers are away': {
     needs: [],
     steps: `deposit a 2; calm; backup a; withdraw a 2; calm; rewind a; wait a; age a; tick a; withdraw a 2`,
