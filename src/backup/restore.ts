@@ -149,7 +149,7 @@ async function removeMark(disk: Disk, dataDir: string): Promise<void> {
 /** The members that a backup knows, the place of its strong keys, and the end of its Raft log if it has one. */
 export function surveyBackup(environment: Environment, backup: string, manifest: Manifest) {
   return withBackupNode(environment, backup, manifest, async (node) => {
-    const { config, directory, durableState } = restoreAccess(node)
+    const { config, directory, durableState, view } = restoreAccess(node)
     const { raftDisk } = durableState
     raftDisk.resumeFormer()
     // The config file of a stopped server may still name a backend from which the keys have moved.
@@ -158,6 +158,8 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
     const hasGroup = !config.disposable && !usesBackend && raftDisk.belongsTo !== ''
     return {
       members: node.members.list(),
+      // A disposable server can neither recover a group nor be counted on to return.
+      hasLastingPeer: view.otherServers().some((server) => !view.isDisposable(server)),
       publicKey: directory.get(manifest.server_id)?.publicKey,
       log: hasGroup ? raftDisk.stamp : undefined,
       isDisposable: config.disposable,
@@ -177,13 +179,17 @@ async function confirmPeers(
   manifest: Manifest,
   { yes }: RestoreOptions,
 ): Promise<boolean> {
-  const { hasSaves, log, members, usesBackend } = await surveyBackup(context.environment, backup, manifest)
-  if (usesBackend || members.some(({ self }) => !self)) return log !== undefined
+  const { hasLastingPeer, hasSaves, log, usesBackend } = await surveyBackup(
+    context.environment,
+    backup,
+    manifest,
+  )
+  if (usesBackend || hasLastingPeer) return log !== undefined
   if (!hasSaves && !manifest.saves && manifest.saves_left_out === undefined) return false
   context.stderr.write(
-    `${plain(manifest.server_id)} was the only server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
+    `${plain(manifest.server_id)} was the only lasting server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
   )
-  await confirm(context, 'Has another server joined since, and does that still run?', yes)
+  await confirm(context, 'Has another lasting server joined since, and does that still run?', yes)
   return log !== undefined
 }
 

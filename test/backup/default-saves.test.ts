@@ -58,7 +58,7 @@ t.test('a plain backup holds the saves, and its restore is exact', async (t) => 
   for (const backup of ['monday', 'bare'])
     t.match(await silo(['backup', 'restore', at(backup), '-d', at('alone')]), {
       exitCode: 77,
-      stderr: /only server of its mesh.*exist twice/,
+      stderr: /only lasting server of its mesh.*exist twice/,
     })
   const restored = await restore(lobby, 'monday', '--saves', at('restored'))
   t.equal(restored.exitCode, 0)
@@ -176,7 +176,10 @@ t.test('a founder that is restored alone takes players once it has met its peer'
   renameSync(at('lobby'), at('lost'))
   await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
   const back = await start({ peers: [mine.node.address] })
-  t.match(await create('doubtful'), { exitCode: 1, stdout: /may be newer than its storages/ })
+  t.match(await create('doubtful', ['--hold-ms', '2000']), {
+    exitCode: 1,
+    stdout: /may be newer than its storages/,
+  })
   await mine.stop()
   t.equal(await visit(back, 0, 'bob'), 64)
   await create('tuesday', ['--storages-only'])
@@ -184,6 +187,17 @@ t.test('a founder that is restored alone takes players once it has met its peer'
     existsSync(at('tuesday/restored-alone')),
     'which would keep a restore of the whole mesh from recovering the group',
   )
+})
+
+t.test('disposable servers are no peers on which a lone restore could rely', async (t) => {
+  const { at, create, start } = network(t)
+  const lobby = await start()
+  await visit(await start({ kind: 'disposable', peers: [lobby.node.address] }, 'match'), 10)
+  await create('monday')
+  t.match(await silo(['backup', 'restore', at('monday'), '-d', at('alone')]), {
+    exitCode: 77,
+    stderr: /--whole-mesh/,
+  })
 })
 
 t.test('a restore vouches for no store but those that it has filled', async (t) => {

@@ -27,7 +27,7 @@ that were created, changed or deleted without reaching this server. Item quantit
 one server only, the one with the highest applied index, and only when a majority of the voters is gone for good;
 otherwise two groups go on side by side, and one of them loses when they meet. If no server is in a group any
 more, as when all run on copies, this continues the log that the server last had: choose the one with the newest data.
-A server that was restored from a backup is refused. Use \`backup restore --whole-mesh\` if no other is left.`
+A server that has not rejoined since its restore is refused. Use \`backup restore --whole-mesh\` if no other is left.`
 
 const VOUCHING = `After a start of its machine a voter asks the others whether its data directory is the newest that it ever
 was. With a majority of them away it cannot know, and strong operations wait. Use this only when that directory was not

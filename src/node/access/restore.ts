@@ -8,6 +8,7 @@ import type { NodeCore } from '../node-core.js'
 export interface RestoreAccess {
   readonly directory: Pick<NodeCore['directory'], 'get'>
   readonly config: Pick<NodeCore['config'], 'disposable'>
+  readonly view: Pick<NodeCore['view'], 'isDisposable' | 'otherServers'>
   readonly durableState: Pick<
     NodeCore['durableState'],
     'committer' | 'incarnation' | 'raftDisk' | 'takeNewIncarnation'
