@@ -27,6 +27,8 @@ t.test(
     rmSync(data, { recursive: true })
     cpSync(`${data}.backup`, data, { recursive: true })
     game = await mesh.start('game', options)
+    await game.ready
+    await game.members.takeOver()
     const patient = { timeoutMs: 120_000 }
     await new Login(hub, file).open(patient)
     t.equal(file.diamonds, 64 - 11)
