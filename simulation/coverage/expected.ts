@@ -25,6 +25,7 @@ type LinkMessage = Exclude<
   | 'scopedOperation'
   | 'checkpoints'
   | 'settledCheckpoints'
+  | 'withholdingCheckpoints'
   | 'subscriber'
   | 'requestPart'
   | 'pack'

@@ -9,6 +9,7 @@ const MARKS = [
   ['83184d68706c617965723a618186616d0709f50100', { stage: 'opening' }],
   ['83184d68706c617965723a618186616d0709f50101', { stage: 'open' }],
   ['83184d68706c617965723a618187616d0709f50101f5', { stage: 'open', withholds: true }],
+  ['84185468706c617965723a618187616d0709f501f6f500', { withholds: true }],
 ] as const
 const REQUESTS = [
   ['86185061670361648100627b7d', {}],

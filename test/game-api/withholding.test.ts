@@ -94,6 +94,24 @@ t.test('an unsaved insertion outlasts a restart, and its undo waits for a peer',
   t.equal(b.storage('vault').quantity('gem'), 0n)
 })
 
+t.test('a crash at any moment of the undo frees no unsaved insertion', async (t) => {
+  for (const crashMs of [1, 4, 8, 12, 16, 20, 24]) {
+    const { b, game, mark, mesh, saved, take } = await unsavedGems(t)
+    mesh.stallDisk('a', { syncMs: 7 })
+    const sequence = (await game.runner.lastSequence('game')) + 1
+    const operations = [{ op: 'saves.open', scope, mark, position: saved, ...WITHHELD }]
+    // The crash leaves this request without an answer.
+    void Promise.allSettled([game.begin({ client: 'game', sequence, operations })])
+    await mesh.pass(crashMs)
+    mesh.crash('a')
+    mesh.heal()
+    await mesh.start('a')
+    await mesh.pass(10_000)
+    t.equal((await mesh.passUntil(take(b))).amount, 0n, `after ${crashMs} ms`)
+    await mesh.stop()
+  }
+})
+
 t.test('a session that does not ask has nothing withheld, and that of an engine cannot ask', async (t) => {
   const { b, game, mesh, take } = await unsavedGems(t, { claimed: true })
   t.match(await mesh.passUntil(take(b)), { amount: 10n })

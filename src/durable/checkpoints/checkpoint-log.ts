@@ -24,6 +24,7 @@ import { type OperationTraits, ScopeFence } from './scope-fence.js'
 import {
   encodeMarks,
   finalBelowOf,
+  MARKS_RECORDS,
   MAX_MARKS,
   type Mark,
   type MarkKind,
@@ -663,8 +664,7 @@ export class CheckpointLog {
 
   /** Replays a journal record. Returns false if the record is not about checkpoints. */
   replay(type: number, tuple: WireTuple): boolean {
-    if (type === MessageType.checkpoints || type === MessageType.settledCheckpoints)
-      this.apply(marksFromTuple(tuple))
+    if (MARKS_RECORDS.includes(type)) this.apply(marksFromTuple(tuple))
     else if (type === MessageType.scopedOperation) this.replayOperation(operationFromTuple(tuple))
     else return false
     return true

@@ -40,7 +40,7 @@ export interface Mark {
   readonly isKept: boolean
   readonly kind: MarkKind
   readonly stage?: RemoteStage | undefined
-  /** Whether the game in another process has asked to have this session's unsaved insertions withheld. It lasts as long as the stage. */
+  /** Whether the game in another process has asked to have this session's unsaved insertions withheld. It outlasts the stage, because the undo needs those items. */
   readonly withholds?: true
   /** The scope's operations below this number are never undone, because an operator has settled its save. */
   readonly finalBelow?: number
@@ -60,21 +60,38 @@ export function finalBelowOf(marks: readonly Mark[]): number {
   return marks.reduce((most, { finalBelow = 0 }) => Math.max(most, finalBelow), 0)
 }
 
+/** The types of the records that hold a `ScopeMarks`. A server refuses a record of an unknown type, whereas it would skip a further field. */
+export const MARKS_RECORDS: readonly number[] = [
+  MessageType.checkpoints,
+  MessageType.settledCheckpoints,
+  MessageType.withholdingCheckpoints,
+]
+
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
-  const rows = marks.map(({ at, isKept, kind, madeMs, stage, text, withholds }) => [
-    text,
-    at,
-    madeMs,
-    isKept,
-    KINDS.indexOf(kind),
-    ...(stage ? [STAGES.indexOf(stage)] : []),
-    // Earlier versions skip this field, and withhold nothing of such a session.
-    ...(stage && withholds ? [true] : []),
-  ])
   const finalBelow = finalBelowOf(marks)
-  // Earlier versions would skip a further field and undo settled moves, whereas they refuse a record of an unknown type.
+  if (marks.some(withholdsWithoutSession)) {
+    const rows = marks.map((mark) => [
+      ...leadingFields(mark),
+      mark.stage ? STAGES.indexOf(mark.stage) : null,
+      mark.withholds === true,
+    ])
+    return encodeMessage([MessageType.withholdingCheckpoints, scope, rows, finalBelow])
+  }
+  const rows = marks.map((mark) => [
+    ...leadingFields(mark),
+    ...(mark.stage ? [STAGES.indexOf(mark.stage)] : []),
+    ...(mark.stage && mark.withholds ? [true] : []),
+  ])
   if (finalBelow > 0) return encodeMessage([MessageType.settledCheckpoints, scope, rows, finalBelow])
   return encodeMessage([MessageType.checkpoints, scope, rows])
+}
+
+function withholdsWithoutSession({ isKept, kind, stage, withholds }: Mark): boolean {
+  return withholds === true && !stage && isKept && kind !== 'finalised'
+}
+
+function leadingFields({ at, isKept, kind, madeMs, text }: Mark): WireValue[] {
+  return [text, at, madeMs, isKept, KINDS.indexOf(kind)]
 }
 
 /** @throws FrameError */
@@ -96,7 +113,7 @@ function markFromWire(value: WireValue): Mark {
     madeMs: expectUint(fields[2], 'checkpoints.made'),
     isKept: expectBoolean(fields[3], 'checkpoints.is_kept'),
     kind: KINDS[expectUint(fields[4] ?? 0, 'checkpoints.kind', KINDS.length - 1)]!,
-    ...(fields[5] !== undefined && {
+    ...((fields[5] ?? null) !== null && {
       stage: STAGES[expectUint(fields[5], 'checkpoints.stage', STAGES.length - 1)],
     }),
     ...(expectBoolean(fields[6] ?? false, 'checkpoints.withholds') && { withholds: true as const }),
