@@ -201,10 +201,9 @@ export class Circumstances {
   restoredUnnoticed({ partition, replica }: Server): void {
     const common = this.books.upTo(replica, partition.ownReplica.known)
     // A fold that it has forgotten was the last trace of the moves which it carried.
-    const isFoldKept = (former: ReplicaId) => partition.folds.isFolded(former)
-    const ofFolds = this.foldedReplicas.get(replica)?.every(isFoldKept)
-      ? 0n
-      : (this.folded.get(replica) ?? 0n)
+    const isForgotten = (former: ReplicaId) =>
+      this.foldedReplicas.get(replica)?.includes(former) === true && !partition.folds.isFolded(former)
+    const ofFolds = (this.folded.get(replica) ?? 0n) & this.books.madeBy(isForgotten)
     const moves = (books: Books) => (books.madeBy((by) => by === replica) & ~common) | ofFolds
     this.overlooked({ hole: 'unnoticed-restore', moves, forgottenMoves: moves, claimant: replica })
   }
