@@ -120,5 +120,24 @@ t.test('a retirement needs --yes only where unsaved moves would not be corrected
   }
   t.equal(coreOf(nodes.a).retirements.get('c'), undefined)
   seeAs({ c: crashed })
-  t.match(await a.run(['members', 'retire', 'c']), { exitCode: 0 })
+  for (const command of ['retire', 'remove'])
+    t.match(await a.run(['members', command, 'c']), {
+      exitCode: 77,
+      stderr: /nothing shows that the process of c has ended[\s\S]*pass --yes/,
+    })
+  t.match(await a.run(['members', 'retire', 'c', '--yes']), { exitCode: 0 })
+})
+
+t.test('a server whose port refuses connections has ended, so its retirement needs no consent', async (t) => {
+  const nodes = await new LoopbackMesh(t).linked({ a: { found: true, raft: RAFT }, b: { role: 'member' } })
+  const a = await serve(nodes.a)
+  const { processes } = coreOf(nodes.a).links
+  coreOf(nodes.b).links.processes.askToBeWatched()
+  await until(() => nodes.a.members.list()[1]?.status, { is: 'alive' })
+  const [self, other] = nodes.a.members.list()
+  nodes.a.members.list = () => [self!, { ...other!, status: 'dead' }]
+  t.match(await a.run(['members', 'retire', 'b']), { exitCode: 77, stderr: /nothing shows/ })
+  await nodes.b.stop()
+  await until(() => processes.hasLatestEnded('b'))
+  t.match(await a.run(['members', 'retire', 'b']), { exitCode: 0 })
 })

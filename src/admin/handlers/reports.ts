@@ -28,9 +28,11 @@ export function reportHandlers(
       return toWire({ ...status, uptimeMs: Math.round(uptimeMs) })
     },
     members: async (_, send, signal) => {
+      const { mayPlayOn } = adminAccess(node)
       for (const member of node.members.list()) {
         if (signal.aborted) return
-        await send(toWire(member))
+        const ofDead = member.status === 'dead' && { may_play_on: mayPlayOn(member.serverId) }
+        await send({ ...toWire(member), ...ofDead })
       }
     },
     members_release: async ({ server_id: serverId }) => {

@@ -124,6 +124,8 @@ const member = v.object({
   role: v.string(),
   keeper: v.boolean(),
   loading: v.optional(v.boolean()),
+  /** Of a dead server: false if its process is known to have ended, or if it is disposable. */
+  may_play_on: v.optional(v.boolean()),
   self: v.boolean(),
   linked: v.boolean(),
   address: v.string(),

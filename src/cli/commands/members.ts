@@ -18,7 +18,7 @@ the mesh has to report what it has of them. \`silo-mesh status\` names who is mi
 retired server that comes back has to be started again. It then begins as a new one. Make sure that it has ended, since
 one that is only cut off goes on spending its items. The mesh loses a world's items
 with its last host, which keeps them in a file if it returns. If a backend still has them, add that world to another server first. That reports a missing majority, so check there
-that the items have arrived. The command needs --yes, or an answer in a terminal, if a world would lose its last lasting host, or if
+that the items have arrived. The command needs --yes, or an answer in a terminal, if the server may still run, if a world would lose its last lasting host, or if
 a server of 0.10.0 keeps unsaved moves from being corrected.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return

@@ -36,6 +36,7 @@ export async function risksOfRetiring(
   const risks = [
     await riskToWorlds(context, asked, servers),
     riskOfRunning(going),
+    riskOfSilent(going),
     riskToOlderSaves(going),
     riskOfOlderLoaders(going, staying),
   ]
@@ -55,6 +56,13 @@ function riskOfRunning(going: readonly Member[]): string | undefined {
   const running = going.filter(runs)
   if (running.length === 0) return undefined
   return `a running server loses the writes that it has yet to pass on, although its players' saves may have them, so items may be doubled or lost on ${namesOf(running)}. Stop it first if you can.`
+}
+
+/** A server that is frozen or cut off looks just like a dead one. */
+function riskOfSilent(going: readonly Member[]): string | undefined {
+  const silent = going.filter(({ may_play_on: mayPlayOn = true, status }) => status === 'dead' && mayPlayOn)
+  if (silent.length === 0) return undefined
+  return `nothing shows that the process of ${namesOf(silent)} has ended. A server that is only frozen or cut off goes on handing out the items that its heirs get, which doubles them. Make sure that it no longer runs.`
 }
 
 /** Even a clean stop may have been without some last saves, which only that server knows. */

@@ -134,6 +134,11 @@ export class PeerProcesses {
     return process.isRefused === true
   }
 
+  /** Whether the last process of a server that has linked with this one is known to have ended. */
+  hasLatestEnded(server: string): boolean {
+    return this.hasEnded(server, '')
+  }
+
   /** The linked servers with take-over whose crash this server could not tell from silence, because it cannot reach their ports directly. */
   unwatchable(): string[] {
     return [...this.latest].flatMap(([server, { directAddress, link, wasTried }]) =>
