@@ -2,6 +2,7 @@ import type { JournalPosition } from '../base/model/brand.js'
 import type { SiloMeshError } from '../base/model/errors.js'
 import { HOME_CELL } from '../consensus/home/store-migrator.js'
 import { TalliedTexts } from '../durable/checkpoints/tallied-texts.js'
+import { HEADER, renamedSlot } from '../durable/checkpoints/tally-cells.js'
 import type { EncodedDelta } from '../durable/commit/committer.js'
 import type { DurableStateOwner } from '../durable/commit/durable-state.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
@@ -18,6 +19,8 @@ import type { NodeCore } from './node-core.js'
 export class StateChanges implements DurableStateOwner {
   private readonly capacityAlarm: CapacityAlarm
   readonly talliedTexts: TalliedTexts
+  /** Is called when this server has written a tally with the former key of an item, as an heir does. */
+  onOutdatedTally = () => {}
 
   constructor(private readonly core: NodeCore) {
     this.capacityAlarm = createCapacityAlarm(core)
@@ -55,6 +58,7 @@ export class StateChanges implements DurableStateOwner {
         return
       case CellKind.tally:
         this.talliedTexts.changed(partition, entry)
+        if (this.isOutdatedTally(partition, entry)) this.onOutdatedTally()
         return
       case CellKind.register:
         if (partition.table.keyOf(entry) === HOME_CELL) this.core.home.changed()
@@ -64,6 +68,12 @@ export class StateChanges implements DurableStateOwner {
         this.core.events.publications.arrived(partition, entry)
         return
     }
+  }
+
+  private isOutdatedTally(partition: Partition, entry: EntryRow): boolean {
+    const names = this.core.itemNames.confirmed
+    if (names.isEmpty || partition.table.keyOf(entry) === HEADER) return false
+    return renamedSlot(partition, entry, (item) => names.current(item)) !== undefined
   }
 
   /** Tells the watchers of a storage that the quantity of an item has changed. */

@@ -107,7 +107,8 @@ export interface SaveParts extends CheckpointParts {
   readonly membershipOf: (server: string) => Membership
   /**
    * Resolves with true when a peer holds this server's writes so far in a partition, or with false when the time is up. It does not wait if no other
-   * host is linked, and never rejects. A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
+   * host is linked, and never rejects. While writes have no numbers after a restart, it waits up to `rejoinGraceMs` longer.
+   * A wait `inBeat` is only for the writes that are already durable, and cuts no beat short.
    */
   readonly replicated: (partition: string, timeoutMs: number, inBeat: boolean) => Promise<boolean>
   /**

@@ -294,6 +294,113 @@ t.test('a save that was taken over is corrected during play, once its server is 
   t.same(ann.state.bag, { [GEM]: 70 })
 })
 
+for (const ending of ['retire', 'replace'] as const)
+  t.test(
+    `a player who was taken over cannot take a banked gift before its correction: ${ending}`,
+    async (t) => {
+      const world = await network(t)
+      const { destroy, lost, mesh, next, until, vault } = world
+      const [ann, former] = [await until(lost.logIn('ann')), await until(lost.logIn('bob'))]
+      mesh.cutDatabase('lost')
+      lost.together([ann.session, former.session], () => {
+        ann.state.bag[GEM] = 0
+        former.state.bag[GEM] = 200
+      })
+      former.session.storage('vault').insert(GEM, 200)
+      await mesh.pass(200)
+      destroy()
+
+      let bob = await until(next.logIn('bob')).catch(() => undefined)
+      while (!bob) bob = await until(next.logIn('bob')).catch(() => undefined)
+      const { session, state } = bob
+      let isCheating = true
+      const cheat = async () => {
+        while (isCheating) {
+          await session.storage('vault').take(GEM, 200, { timeoutMs: 20 })
+          if (state.bag[GEM]! > 100) session.storage('hoard').insert(GEM, state.bag[GEM]! - 100)
+          await new Promise<void>((resolve) => coreOf(next.node).environment.scheduler.after(5, resolve))
+        }
+      }
+      const cheating = cheat()
+      await world[ending]()
+      await mesh.pass(5_000)
+      isCheating = false
+      await until(cheating)
+      const { bag } = (await until(next.logIn('ann'))).state
+      const banked = vault(GEM) + next.node.storage('hoard').quantity(GEM)
+      t.same([bag[GEM]! + state.bag[GEM]! + Number(banked), session.debts], [200, []])
+    },
+  )
+
+t.test('a server that has restarted in a split stores no move that its new peer lacks', async (t) => {
+  const { destroy, lost, mesh, replace, retire, until, vault } = await network(t)
+  await until(lost.stop())
+  for (const other of ['keeper', 'spare', 'next']) mesh.cut('lost', other)
+  const restarted = await until(replace())
+  const { session } = await until(restarted.logIn('ann'))
+  mesh.heal()
+  while (restarted.node.status().links === 0) await mesh.pass(10)
+  await mesh.pass(100)
+  t.ok(restarted.node.status().numberingHeld)
+  session.storage('vault').insert(GEM, 30)
+  await until(session.save())
+  destroy()
+
+  const ann = await until((await retire()).logIn('ann'))
+  t.same([ann.state.bag, vault(GEM)], [{ [GEM]: 70 }, 30n])
+})
+
+for (const order of ['before the loss', 'before the retirement', 'after the retirement'] as const)
+  t.test(`tallies outlast a rename that has begun ${order}`, async (t) => {
+    const { destroy, keeper, lost, mesh, next, retire, until, vault } = await network(t)
+    const rename = async (when: typeof order) => {
+      if (order !== when) return
+      await until(keeper.renames.create(ORE, 'minecraft:raw_ore'))
+      await mesh.pass(2_000)
+    }
+    const { session } = await until(lost.loadChunk('farm'))
+    const chest = session.storage('vault', { by: 'chest' })
+    await until(chest.take(ORE, 7))
+    await rename('before the loss')
+    await until(chest.take(ORE, 2))
+    await mesh.pass(200)
+    destroy()
+    await rename('before the retirement')
+    await retire()
+    await rename('after the retirement')
+    await mesh.pass(60_000)
+    await until(keeper.renames.delete(ORE))
+    await mesh.pass(1_000)
+
+    const { state } = await until(next.loadChunk('farm'))
+    t.same([state.chest, vault('raw_ore')], [{ [GEM]: 100, 'minecraft:raw_ore': 9 }, 91n])
+  })
+
+t.test(
+  'the slots of a server are reused through a thousand saves and their items, and across restarts',
+  async (t) => {
+    const { keeper, lost, mesh, replace, until } = await network(t)
+    const slots = () => [...slotsIn(coreOf(keeper).durableState.partitions.shared, () => true)].length
+    let server = lost
+    const counts: number[] = []
+    for (let start = 0; start < 20; start++) {
+      for (let visit = 0; visit < 50; visit++) {
+        const { session, state } = await until(server.logIn(`${start}-${visit}`))
+        const item = `minecraft:dye_${start}_${visit}`
+        state.bag[item] = 1
+        session.storage('vault').insert(item, 1)
+        if (visit < 49 || start % 2 === 0) await until(session.close())
+      }
+      await mesh.pass(200)
+      counts.push(slots())
+      if (start % 2 === 0) await until(server.stop())
+      else mesh.crash('lost')
+      server = await replace()
+    }
+    t.same(counts, Array(20).fill(1))
+  },
+)
+
 t.test('a save of the game API is corrected by the moves beyond its position', async (t) => {
   const { destroy, lost, mesh, retire } = await network(t)
   const scope = { player: 'ann' }

@@ -17,6 +17,7 @@ import {
   headersIn,
   type MoveTally,
   namespaceOf,
+  renamedSlot,
   slotsIn,
   TALLY_KEPT_MS,
   type TalliedSum,
@@ -153,6 +154,32 @@ export class MoveTallies {
       slot.pool.free.push(slot)
     }
     if (slots.all.size === 0) this.used.delete(scope)
+  }
+
+  /**
+   * Rewrites this replica's slots, inherited ones included, to the present keys of renamed items. The rename may be ended long
+   * before their saves are loaded. Call it only if `isCertain`.
+   */
+  followRenames(partition: Partition, current: (item: string) => string): void {
+    const pool = this.poolOf(partition)
+    for (const [scope, slots] of this.used) {
+      const isRenamed = (slot: Slot) =>
+        slot.pool === pool && slot.tallies.some(({ item }) => current(item) !== item)
+      const outdated = [...slots.all].filter(isRenamed)
+      for (const slot of outdated)
+        refill(
+          slot,
+          slot.tallies.map((tally) => ({ ...tally, item: current(tally.item) })),
+          () => true,
+        )
+      if (outdated.length > 0) this.marksChanged(scope)
+    }
+    for (const { entry } of [...slotsIn(partition, () => true)]) {
+      const value = renamedSlot(partition, entry, current)
+      if (value === undefined) continue
+      partition.own.setObject(entry, value)
+      this.ports.wrote(partition)
+    }
   }
 
   /** Empties the cells that nothing needs, before a stop without return. An heir would otherwise keep them for half a year. */

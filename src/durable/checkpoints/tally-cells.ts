@@ -17,7 +17,7 @@ import type { WireValue } from '../../base/codec/wire-value.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { readQuantity, wireQuantity } from '../../state/codec/delta-codec.js'
-import { CellKind } from '../../state/model/cell.js'
+import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { narrowQuantity } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -136,6 +136,20 @@ export function* slotsIn(
 /** Every server asks this at each merge of a slot, so it decodes no sum. */
 export function talliedItemsAt(partition: Partition, entry: EntryRow): string[] {
   return wiredAt(partition, entry).map((fields) => fields[ITEM] as string)
+}
+
+/** This replica's value of a slot with the present keys of its items, or undefined if it has no value or that would not change. */
+export function renamedSlot(
+  { own, ownReplica, table }: Partition,
+  entry: EntryRow,
+  current: (item: string) => string,
+): ObjectValue | undefined {
+  const row = table.findCell(entry, ownReplica.index)
+  const [expiry, ...rest] = own.pendingObject(entry) ?? (row < 0 ? [] : table.objectValue(row))
+  const tallies = rest as (readonly WireValue[])[]
+  const itemOf = (fields: readonly WireValue[]) => current(fields[ITEM] as string)
+  if (tallies.every((fields) => itemOf(fields) === fields[ITEM])) return undefined
+  return [expiry!, ...tallies.map((fields) => fields.with(ITEM, itemOf(fields)))] as ObjectValue
 }
 
 /** An heir copies a slot only once its writer's last writes are fixed, so any cell of the entry will do. */

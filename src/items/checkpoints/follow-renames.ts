@@ -2,8 +2,10 @@ import type { ItemNames } from '../../base/model/items/item-names.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { CellKind } from '../../state/model/cell.js'
 import { despiteDamage } from '../../state/packed/damage.js'
+import type { Partition } from '../../state/partition/partition.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import { inTurns } from './in-turns.js'
+import { awaitStartupCheck } from './startup-wait.js'
 
 /**
  * Rewrites the undo log to the present keys of renamed items. A rename may be ended long before a player returns, and
@@ -18,6 +20,20 @@ export async function followRenames(parts: CheckpointParts, names: ItemNames): P
     const records = some.flatMap((operation) => log.rename(operation, names) ?? [])
     if (records.length > 0) await whenDurable(journal.append(records))
   }
+}
+
+/** The same for the tallies, which stand in for the undo log of a lost disk. @throws as `followRenames` */
+export async function followRenamesInTallies(
+  parts: CheckpointParts,
+  partitions: () => Iterable<Partition>,
+  names: ItemNames,
+): Promise<void> {
+  // An older copy of a directory would overwrite later tallies.
+  await awaitStartupCheck(parts, Number.POSITIVE_INFINITY)
+  parts.host.requireWritable()
+  for (const partition of partitions())
+    if (partition.takes === 'everything')
+      parts.log.tallies?.followRenames(partition, (item) => names.confirmed.current(item))
 }
 
 /** A server that restarts without a majority applies no rename, so an undo must find its items under the key that the log has. */

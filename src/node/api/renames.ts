@@ -6,6 +6,7 @@ import { nextTurn } from '../../base/util/next-turn.js'
 import { restOf, type StrongOptions } from '../../consensus/group/strong-store.js'
 import { rewriteFilters } from '../../consensus/registry/renamed-filters.js'
 import type { ItemRename, RenameOptions } from '../../consensus/registry/renames.js'
+import { namespaceOf, slotsIn } from '../../durable/checkpoints/tally-cells.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { NodeCore } from '../node-core.js'
 import { membersOf } from '../status/member-status.js'
@@ -58,7 +59,7 @@ export class Renames {
   /**
    * Ends a rename, which makes the former id a separate item again. Anything that a server outside the mesh still
    * holds under that id will reappear under it. Transfers whose filters rely on the former id get the new one first.
-   * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable;
+   * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable or being retired;
    * NotFoundError, NotLoadedError
    */
   async delete(from: string, options: StrongOptions = {}): Promise<void> {
@@ -118,6 +119,22 @@ export class Renames {
     const storage = await this.#storageWith(isFormer, (total) => total !== 0)
     if (storage !== undefined)
       throw new ConflictError(`${what} cannot end: some items in ${storage} have not been moved yet`)
+    if (this.#isTallied(isFormer))
+      throw new ConflictError(
+        `${what} cannot end: the unsaved moves of a server are still recorded under that id. Try again, once any retirement has ended and all servers run 1.0`,
+      )
+  }
+
+  /** A server that has stopped still has its undo log, and so needs no tally. */
+  #isTallied(isFormer: (id: string) => boolean): boolean {
+    const { view } = this.#core
+    const stopped = membersOf(this.#core)
+      .filter(({ serverId, status }) => status === 'left' && !view.hasDeparted(serverId))
+      .map(({ replica }) => namespaceOf(replica))
+    for (const partition of this.#core.partitions())
+      for (const { tallies } of slotsIn(partition, (namespace) => !stopped.includes(namespace)))
+        if (tallies.some(({ item }) => isFormer(idOfKey(item)))) return true
+    return false
   }
 
   /**

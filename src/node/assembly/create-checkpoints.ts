@@ -2,11 +2,10 @@ import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { Pacer } from '../../base/util/pacer.js'
-import { RENAMES_KEY } from '../../consensus/registry/keys.js'
+import { MESH_PLACE } from '../../consensus/home/core/home.js'
 import { MoveTallies } from '../../durable/checkpoints/move-tallies.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
-import { followRenames } from '../../items/checkpoints/follow-renames.js'
 import { Acceptances } from '../../saves/handover/acceptances.js'
 import { FreedIds } from '../../saves/handover/freed-ids.js'
 import { OutdatedSaves } from '../../saves/handover/outdated-saves.js'
@@ -25,6 +24,7 @@ import { watchRejoining } from '../lifecycle/restored-directory.js'
 import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
 import { tallyParts } from './tally-parts.js'
+import { watchRenames } from './watch-renames.js'
 
 /** The snapshot of a well-equipped player takes up to a millisecond. */
 const SNAPSHOTS_PER_TURN = 4
@@ -46,16 +46,6 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
   core.on('stopped', () => saves.stop.stopped())
   watchRenames(core, parts)
   return { checkpoints: new Checkpoints(parts), saves }
-}
-
-/** The first pass makes up for one that a crash has interrupted. */
-function watchRenames({ config, freshness, registry }: NodeCore, parts: CheckpointParts): void {
-  const follow = () =>
-    followRenames(parts, registry.names.confirmed).catch((error: unknown) =>
-      config.logger.warn({ error }, 'the undo log could not follow a rename; the next start tries again'),
-    )
-  registry.parts.store.watch(RENAMES_KEY, follow)
-  freshness.listen(follow)
 }
 
 function checkpointParts(core: NodeCore): CheckpointParts {
@@ -95,7 +85,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     config,
     environment.disk,
     core.freshness,
-    () => links.lineage?.isVouchedFor === true,
+    // In a backend's mesh, a server that was restored alone would pass for a member.
+    () => core.home.place === MESH_PLACE && links.lineage?.isVouchedFor === true,
   )
   return {
     ...parts,
@@ -153,10 +144,15 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))
       if (!partition || !hasPeer) return false
-      const group = inBeat ? durableState.committer.groupOfDurable(partition) : core.groupOf(partition)
+      const { committer } = durableState
+      const group = inBeat ? committer.groupOfDurable(partition) : core.groupOf(partition)
+      // After a restart, no write leaves this server until a grace period has passed since it first heard a peer.
+      const graceMs = committer.numberingHeld ? config.rejoinGraceMs : 0
       const resumePatience = inBeat ? undefined : gossip.replicator.patience.suspend()
       // A peer that is slow must not keep a player from saving.
-      const reached = core.consistency.waiters.reach(group.numbered, 'ANY', { timeoutMs })
+      const reached = core.consistency.waiters.reach(group.numbered, 'ANY', {
+        timeoutMs: graceMs + timeoutMs,
+      })
       return reached
         .then(
           () => true,

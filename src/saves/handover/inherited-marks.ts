@@ -8,11 +8,11 @@ import { type LostInsertion, lostInsertionsOf } from '../core/save-envelope.js'
 import { isAcceptedBy, type SaveMark } from '../core/save-mark.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
-import { alertOfDropped, handOverCarried } from './carried-handover.js'
+import { alertOfDropped, HandoverPauses, handOverCarried } from './carried-handover.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { LoadedSave } from './save-loader.js'
 
-/** How long a login waits for the owners of carried marks that are linked again. */
+/** How long a login or a take waits for the owners of carried marks that are linked again. */
 const LOGIN_WAIT_MS = 500
 
 /** The session whose save has inherited the marks. */
@@ -45,6 +45,8 @@ export class InheritedMarks {
   private deferredReports: SaveReconciliation[] | undefined = []
   /** Those of the loaded save, and of the corrections of its marks. */
   lostInsertions: readonly LostInsertion[] = []
+  /** One for each carried mark whose handover is under way. */
+  private readonly pauses = new Map<SaveMark, HandoverPauses>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -71,11 +73,31 @@ export class InheritedMarks {
   async reconcile(justTakenOver: SaveMark | undefined): Promise<void> {
     const { linkTo, membershipOf } = this.parts
     const expected = this.carried.flatMap((mark) => {
-      const reconciling = this.reconcileOne(mark)
+      const pauses = new HandoverPauses()
+      this.pauses.set(mark, pauses)
+      const reconciling = this.reconcileOne(mark, pauses).finally(() => {
+        this.pauses.delete(mark)
+        pauses.end()
+      })
       const isAnswered = linkTo(mark.owner) || membershipOf(mark.owner) === 'departed'
       return mark !== justTakenOver && isAnswered ? [reconciling] : []
     })
     await this.awaitBriefly(expected)
+  }
+
+  /**
+   * Asks at once for the corrections that may have become known, or returns undefined if none can have. A lost server's unsaved
+   * insertions are no longer withheld, and come within reach when its tallies do. The player must not take them first.
+   */
+  catchUp(): Promise<void> | undefined {
+    if (this.carried.length === 0) return undefined
+    const { linkTo, membershipOf, owners } = this.parts
+    const asked = this.carried.flatMap((mark) => {
+      const hasSuccessor =
+        membershipOf(mark.owner) === 'departed' || (linkTo(mark.owner) && owners.hasEnded(mark))
+      return (hasSuccessor && this.pauses.get(mark)?.askNow()) || []
+    })
+    return asked.length === 0 ? undefined : this.awaitBriefly(asked)
   }
 
   private async awaitBriefly(work: readonly Promise<void>[]): Promise<void> {
@@ -110,10 +132,11 @@ export class InheritedMarks {
     )
   }
 
-  private async reconcileOne(mark: SaveMark): Promise<void> {
+  private async reconcileOne(mark: SaveMark, pauses: HandoverPauses): Promise<void> {
     const { signal } = this.session
     const handover = await handOverCarried(this.parts, this.channel, mark, {
       accept: this.options.accept,
+      pauses,
       signal,
     })
     // The owner also answers "outdated" if a later session has taken this save over and reconciled the mark. Saving

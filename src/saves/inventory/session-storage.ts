@@ -32,6 +32,7 @@ import {
   type OperationOptions,
   splitMachine,
 } from '../../items/withdrawals/withdraw-options.js'
+import type { InheritedMarks } from '../handover/inherited-marks.js'
 import type { SessionGate } from '../hold/session-gate.js'
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from '../session/session-driver.js'
@@ -71,6 +72,7 @@ export class SessionStorage {
   readonly #parts: SaveParts
   readonly #ending: AbortSignal
   readonly #gate: SessionGate
+  readonly #inherited: InheritedMarks
   readonly #inventory: SessionInventory
   readonly #by: string | undefined
   readonly #operation: OperationOptions
@@ -78,7 +80,7 @@ export class SessionStorage {
   /** @internal */
   constructor(
     parts: SaveParts,
-    session: Pick<SessionDriver, 'gate' | 'scope' | 'signal'>,
+    session: Pick<SessionDriver, 'gate' | 'inherited' | 'scope' | 'signal'>,
     inventory: SessionInventory,
     id: string,
     options: SessionStorageOptions,
@@ -90,6 +92,7 @@ export class SessionStorage {
     this.#parts = parts
     this.#ending = session.signal
     this.#gate = session.gate
+    this.#inherited = session.inherited
     this.#inventory = inventory
     this.#by = options.by
     this.#operation = { scope: session.scope, by: options.by ?? inventory.defaultName }
@@ -380,13 +383,27 @@ export class SessionStorage {
         moving()
         return this.#moving(move)
       }
+      let correcting: Promise<void> | undefined
+      const writeUnlessCorrecting = () => {
+        correcting = this.#inherited.catchUp()
+        return correcting ? undefined : write()
+      }
+      const requireWanted = () => {
+        if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
+      }
       let receipt: Receipt | undefined
       try {
-        if (signal.aborted) throw new AbortedError(`${call}: the signal has fired; nothing has moved`)
+        requireWanted()
         receipt =
           wanted.writes.length === 0
             ? await this.#parts.moveGate.whileOpen(signal, write)
-            : await this.#storage.withRights(wanted, { ...limit, signal }, write)
+            : await this.#storage.withRights(wanted, { ...limit, signal }, writeUnlessCorrecting)
+        if (correcting) {
+          await correcting
+          requireWanted()
+          // Rights that arrive later could be those of an insertion that has yet to be taken back.
+          receipt = await this.#storage.withRights(wanted, { signal, timeoutMs: 0 }, write)
+        }
       } catch (error) {
         if (!(error instanceof AbortedError && this.#ending.aborted)) throw error
       } finally {
