@@ -10,11 +10,10 @@ import {
   restoreBackup,
   SAVES_NEED_ONE_MOMENT,
   surveyBackup,
-  WITHOUT_GROUP,
 } from './restore.js'
 
-const WITH_NEW_GROUP =
-  'Restore it alone with --whole-mesh, which founds a group, and with --keep for each other server. Restore those without --whole-mesh'
+const ONE_BY_ONE =
+  'Restore it alone with --whole-mesh, and with --keep for each other server. Restore those without --whole-mesh'
 
 export interface RestoreSeveralOptions extends RestoreOptions {
   /** The one server to restore on this machine. Without it, all are restored. */
@@ -91,18 +90,13 @@ async function readBackups({ environment }: CommandContext, paths: readonly stri
 /** The time of a backup does not decide, because its server may have been stopped or cut off long before. */
 async function withLatestLog({ environment }: CommandContext, backups: readonly Backup[]): Promise<Backup> {
   let latest: { backup: Backup; log: LogEnd; members: string[] } | undefined
-  let usesBackend = false
   for (const backup of backups) {
-    const survey = await surveyBackup(environment, backup.path, backup.manifest)
-    const { log, members } = survey
-    usesBackend ||= survey.usesBackend
+    const { log, members } = await surveyBackup(environment, backup.path, backup.manifest)
     if (log && (!latest || isLater(log, latest.log)))
       latest = { backup, log, members: members.map(({ serverId }) => serverId) }
   }
   if (!latest)
-    throw new UsageError(
-      `none of these backups has a Raft group to recover. Choose one. ${usesBackend ? WITHOUT_GROUP : WITH_NEW_GROUP}`,
-    )
+    throw new UsageError(`none of these backups has a Raft group to recover. Choose one. ${ONE_BY_ONE}`)
   const { backup, members } = latest
   const stranger = backups.find((other) => !members.includes(nameOf(other)))
   if (stranger)

@@ -1,13 +1,11 @@
-import { AbortedError, NoQuorumError } from '../base/model/errors.js'
+import { AbortedError } from '../base/model/errors.js'
 import { RefusedError, UsageError } from '../base/model/program-errors.js'
 import type { Disk, Environment } from '../base/ports/environment.js'
 import { copyFiles } from '../base/util/copy-files.js'
-import { holdsWithin } from '../base/util/deadline.js'
 import { removeIfThere, writeTextFile } from '../base/util/text-file.js'
 import { CONFIG_NAME } from '../data-directory/config-file.js'
 import { homeOf } from '../data-directory/data-directory.js'
-import { MAX_RETIRED_AT_ONCE } from '../mesh/membership/retire.js'
-import { recordEmptyGroup, restoreAccess } from '../node/access/restore.js'
+import { restoreAccess } from '../node/access/restore.js'
 import { RESTORED_SAVES } from '../node/health/advice.js'
 import { RESTORED_ALONE_NAME, UNFINISHED_RESTORE_NAME } from '../node/lifecycle/restored-directory.js'
 import { emptyDirectory } from '../platform/temporary-directory.js'
@@ -16,23 +14,18 @@ import type { CommandContext } from '../terminal/context.js'
 import { plain } from '../terminal/visible.js'
 import { requireEmpty } from './create.js'
 import { type Manifest, readIntactBackup } from './manifest.js'
-import { startOffline, withBackupNode } from './offline-node.js'
+import { withBackupNode } from './offline-node.js'
+import { recoverMesh } from './recover-mesh.js'
 import { filesOfRehearsal, markRehearsal, writeRehearsalConfig } from './rehearsal.js'
-import { type NewIdentity, SavesRestore } from './restore-saves.js'
+import { SavesRestore } from './restore-saves.js'
 import { requireIntactSaves } from './saves-checksums.js'
 
-/** Several times what taking over a cell needs. */
-const TAKEOVER_MS_A_CELL = 1
-const RECOVERY_MS = 300_000
 const PROBE_MS = 2_000
 const UNFINISHED_NOTE =
   'Do not remove this file alone, which could double items. Empty the directory, and repeat the restore.\n'
 
 const ALONE_NOTE =
-  'This server takes no players until it has met a member of its Raft group. It removes this file once it has rejoined that group.\n'
-
-export const WITHOUT_GROUP =
-  'Restore it without --whole-mesh, start it, and run `silo-mesh reclaim` and `silo-mesh members retire <server>`'
+  'This server takes no players until a Raft group or a backend has shown that its mesh goes on. It then removes this file.\n'
 
 export const SAVES_NEED_ONE_MOMENT =
   '--saves goes with one backup and with --whole-mesh or --rehearsal, but not with --keep or --server, because the saves match only the mesh of their own backup'
@@ -57,12 +50,6 @@ export interface Restored {
   readonly retired: readonly string[]
   /** Whether the mesh has saves that it refuses until an operator accepts them. */
   readonly needsAcceptance: boolean
-}
-
-/** The saves that a restore has brought back. */
-interface RestoredSaves {
-  readonly identities: readonly NewIdentity[]
-  readonly isConsistent: boolean
 }
 
 /**
@@ -97,7 +84,8 @@ export async function restoreBackup(
   await saves.check()
   const rejoinsGroup =
     !wholeMesh && (options.isKept || (await confirmPeers(context, backup, manifest, options)))
-  const retired = wholeMesh ? await confirmLoss(context, backup, manifest, options) : []
+  const loss = wholeMesh ? await confirmLoss(context, backup, manifest, options) : undefined
+  const retired = loss?.retired ?? []
   let needsAcceptance = false
   await disk.makeDirectory(dataDir)
   const interruption = context.interruption()
@@ -114,16 +102,13 @@ export async function restoreBackup(
     if (rejoinsGroup) await writeTextFile(disk, { directory: dataDir, name: RESTORED_ALONE_NAME }, ALONE_NOTE)
     await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
     stopIfInterrupted()
-    const restored = { identities, isConsistent: targets.length > 0 && manifest.saves?.consistent === true }
+    const isConsistent = targets.length > 0 && manifest.saves?.consistent === true
     if (wholeMesh)
-      needsAcceptance = await recoverMesh(
-        environment,
-        dataDir,
-        manifest,
-        retired,
-        !options.keep?.length,
-        restored,
-      )
+      needsAcceptance = await recoverMesh(environment, dataDir, manifest, retired, !options.keep?.length, {
+        backend: loss?.backend,
+        identities,
+        isConsistent,
+      })
     stopIfInterrupted()
     if (rehearsal) await writeRehearsalConfig(environment, backup, dataDir)
     else await copy(names.filter((name) => name === CONFIG_NAME))
@@ -153,8 +138,8 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
     const { raftDisk } = durableState
     raftDisk.resumeFormer()
     // The config file of a stopped server may still name a backend from which the keys have moved.
-    const usesBackend =
-      node.home.view().place !== 'mesh' || (raftDisk.belongsTo === '' && manifest.uses_backend === true)
+    const { place } = node.home.view()
+    const usesBackend = place !== 'mesh' || (raftDisk.belongsTo === '' && manifest.uses_backend === true)
     const hasGroup = !config.disposable && !usesBackend && raftDisk.belongsTo !== ''
     return {
       members: node.members.list(),
@@ -163,14 +148,16 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
       publicKey: directory.get(manifest.server_id)?.publicKey,
       log: hasGroup ? raftDisk.stamp : undefined,
       isDisposable: config.disposable,
-      usesBackend,
+      // Only keys that have moved record the name of their backend.
+      backend: usesBackend ? (place === 'mesh' ? 'offline' : place) : undefined,
       hasSaves: node.saves.stores.memory.recorded.length > 0,
     }
   })
 }
 
 /**
- * A server that is restored alone learns from its peers what the saves have seen since. Returns whether they have a Raft group to rejoin.
+ * A server that is restored alone learns from its peers what the saves have seen since. Returns whether its
+ * logins have to wait for the strong keys of its mesh, which a Raft group or a backend has.
  * @throws RefusedError
  */
 async function confirmPeers(
@@ -179,13 +166,12 @@ async function confirmPeers(
   manifest: Manifest,
   { yes }: RestoreOptions,
 ): Promise<boolean> {
-  const { hasLastingPeer, hasSaves, log, usesBackend } = await surveyBackup(
-    context.environment,
-    backup,
-    manifest,
-  )
-  if (usesBackend || hasLastingPeer) return log !== undefined
-  if (!hasSaves && !manifest.saves && manifest.saves_left_out === undefined) return false
+  const { backend, hasLastingPeer, hasSaves, log } = await surveyBackup(context.environment, backup, manifest)
+  const mayHaveSaves = hasSaves || manifest.saves !== undefined || manifest.saves_left_out !== undefined
+  // A backend that has survived holds the later writes, as a peer would.
+  if (backend !== undefined) return mayHaveSaves
+  if (hasLastingPeer) return log !== undefined
+  if (!mayHaveSaves) return false
   context.stderr.write(
     `${plain(manifest.server_id)} was the only lasting server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
   )
@@ -193,37 +179,33 @@ async function confirmPeers(
   return log !== undefined
 }
 
-/** Returns the servers to retire. @throws RefusedError if one of the mesh still answers, or the operator declines */
+/** Returns the servers to retire, and the backend that holds the strong keys. @throws RefusedError if one of the mesh still answers, or the operator declines */
 async function confirmLoss(
   context: CommandContext,
   backup: string,
   manifest: Manifest,
   { keep = [], rehearsal, saves, yes }: RestoreOptions,
-): Promise<string[]> {
+): Promise<{ retired: string[]; backend?: string | undefined }> {
   const { environment, stderr } = context
-  const { isDisposable, members, log, publicKey, usesBackend } = await surveyBackup(
-    environment,
-    backup,
-    manifest,
-  )
+  const { backend, isDisposable, members, log, publicKey } = await surveyBackup(environment, backup, manifest)
   if (isDisposable)
     throw new RefusedError(
       `${manifest.server_id} is disposable, and cannot carry a mesh on. Restore the whole mesh from the backup of a lasting server`,
     )
-  if (usesBackend && rehearsal)
+  if (backend !== undefined && rehearsal)
     throw new UsageError(
       'this backup has no Raft group, and a rehearsal must not use the backend that holds its strong keys',
     )
-  if (usesBackend)
-    throw new UsageError(
-      `this backup has no Raft group to recover, because a backend holds its strong keys. ${WITHOUT_GROUP}`,
+  if (backend !== undefined)
+    stderr.write(
+      'The restored mesh needs an empty backend. If the former one still has its data, the mesh is not lost: restore without --whole-mesh.\n',
     )
-  if (!log)
+  else if (!log)
     stderr.write(
       `${plain(manifest.server_id)} was in no Raft group when this backup was made, so the restore founds one, without anchors, capacities or transfers.\n`,
     )
   const others = members.filter(({ self }) => !self)
-  if (rehearsal) return others.map(({ serverId }) => serverId)
+  if (rehearsal) return { retired: others.map(({ serverId }) => serverId) }
   // On a spare machine, a server of another mesh may have the same loopback address.
   if (await isAnswering(environment, manifest.address ?? '', publicKey))
     throw new RefusedError(
@@ -269,7 +251,7 @@ async function confirmLoss(
   if (!(saves && manifest.saves?.consistent))
     stderr.write(`Note that ${RESTORED_SAVES.message}. Once the server runs, ${RESTORED_SAVES.remedy}\n`)
   await confirm(context, 'Are all servers of this mesh gone for good?', yes)
-  return names
+  return { retired: names, backend }
 }
 
 async function isAnswering(
@@ -287,91 +269,4 @@ async function isAnswering(
   } catch {
     return false
   }
-}
-
-/**
- * Makes the server the only voter, and retires the others. If it stays alone, it also takes over their items now.
- * Otherwise that needs the reports of the remaining servers, and follows once they run. Returns `Restored.needsAcceptance`.
- */
-export async function recoverMesh(
-  environment: Environment,
-  dataDir: string,
-  manifest: Manifest,
-  others: readonly string[],
-  staysAlone: boolean,
-  { identities, isConsistent }: RestoredSaves = { identities: [], isConsistent: false },
-): Promise<boolean> {
-  await leaveReplica(environment, dataDir, manifest)
-  const recovering = await startOffline(environment, dataDir, manifest, { recoverRaft: 'accept-data-loss' })
-  try {
-    await requireRecovered(
-      environment,
-      'this server does not lead',
-      () => recovering.raft.view()?.role === 'leader',
-    )
-    for (let from = 0; from < others.length; from += MAX_RETIRED_AT_ONCE)
-      await recovering.members.retire(others.slice(from, from + MAX_RETIRED_AT_ONCE), {
-        timeoutMs: RECOVERY_MS,
-      })
-    const hasLeft = () => recovering.members.list().every(({ serverId }) => !others.includes(serverId))
-    await requireRecovered(environment, 'the other servers are not retired', hasLeft)
-    const { acceptances, stores } = recovering.saves
-    const { durableState, retirements } = restoreAccess(recovering)
-    const { replica } = durableState.incarnation
-    const filled = isConsistent ? identities : []
-    const doSavesLoad = await acceptances.prepareRestore(replica, filled, { timeoutMs: RECOVERY_MS })
-    const { recorded } = stores.memory
-    const areAllRestored = recorded.every(({ identity }) =>
-      identities.some(({ former }) => former === identity),
-    )
-    const hasSaves = recorded.length > 0 || manifest.saves !== undefined
-    if (identities.length > 0) await stores.replace(identities, { timeoutMs: RECOVERY_MS })
-    // This write comes last, because it journals the commit index of the retirements. The next start would otherwise
-    // wait for the retired servers.
-    const kept = recovering.members.list().flatMap(({ self, serverId }) => (self ? [] : [serverId]))
-    const formerGroups = durableState.raftDisk.past.ended
-    await retirements.markRestored({ replica, kept, formerGroups }, RECOVERY_MS)
-    const isDone = () => recovering.status().retiring.length === 0
-    const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
-    const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL
-    if (staysAlone)
-      await requireRecovered(
-        environment,
-        'the items of the other servers are not taken over',
-        isDone,
-        limitMs,
-      )
-    return hasSaves && !(doSavesLoad && areAllRestored)
-  } finally {
-    await recovering.stop()
-  }
-}
-
-/**
- * Continues as a new incarnation, because a newer backup of another server may hold later writes of the present one.
- * If the server learnt that only from its peer, it would change its incarnation then, and the recovered group would
- * lose its only voter. A server that was in no group gets an empty one to recover.
- */
-async function leaveReplica(environment: Environment, dataDir: string, manifest: Manifest): Promise<void> {
-  const node = await startOffline(environment, dataDir, manifest)
-  try {
-    const { durableState } = restoreAccess(node)
-    durableState.committer.holdNumbering()
-    await durableState.takeNewIncarnation([])
-    const { belongsTo, formerGroup } = durableState.raftDisk
-    if (belongsTo === '' && formerGroup === '') await recordEmptyGroup(node)
-  } finally {
-    await node.stop()
-  }
-}
-
-/** @throws NoQuorumError */
-async function requireRecovered(
-  environment: Environment,
-  otherwise: string,
-  holds: () => boolean,
-  limitMs = RECOVERY_MS,
-): Promise<void> {
-  if (!(await holdsWithin(environment, holds, limitMs)))
-    throw new NoQuorumError(`the recovery has failed: ${otherwise} after ${limitMs} ms`)
 }

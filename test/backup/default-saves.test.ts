@@ -2,7 +2,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import t, { type Test } from 'tap'
-import { folderSaves, memorySaves } from '../../src/index.js'
+import { folderSaves, MemoryBackend, memorySaves } from '../../src/index.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from '../backends/sql/mariadb-server.js'
 import { SHARED_URL as POSTGRES_URL, withoutPostgres } from '../backends/sql/postgres-server.js'
 import { silo } from '../cli/harness.js'
@@ -187,6 +187,56 @@ t.test('a founder that is restored alone takes players once it has met its peer'
     existsSync(at('tuesday/restored-alone')),
     'which would keep a restore of the whole mesh from recovering the group',
   )
+})
+
+/** Ann has banked 10 gems before the backup and 20 after it, on a mesh of two whose strong keys are in a backend. */
+async function lostWithBackend(t: Test) {
+  const stage = network(t)
+  const { at, create } = stage
+  const backends = { former: new MemoryBackend(), empty: new MemoryBackend() }
+  const start = (backend: keyof typeof backends, name = 'lobby', options = {}) =>
+    stage.start({ backend: backends[backend], strongKeys: 'backend', ...options }, name, false)
+  const lobby = await start('former')
+  const mine = await start('former', 'mine')
+  await visit(mine, 10)
+  await until(() => lobby.node.storage('vault').quantity(GEM), { is: 10n })
+  t.match(await create('monday'), { exitCode: 0, stdout: /\nconsistent: / })
+  await visit(mine, 20)
+  await mine.stop()
+  renameSync(at('mine'), at('lost-mine'))
+  return { ...stage, lobby, start }
+}
+
+t.test('a restored mesh with its strong keys in a backend refuses the newer saves', async (t) => {
+  const { lobby, restore, start } = await lostWithBackend(t)
+  t.match(await restore(lobby, 'monday'), { exitCode: 0, stderr: /Next:.*saves accept --before-restore/s })
+  for (const name of ['lobby', 'mine']) await t.rejects(visit(await start('empty', name)), NEWER)
+})
+
+t.test('such a mesh is restored with its saves, and has the items of its retired server', async (t) => {
+  const { at, lobby, restore, start } = await lostWithBackend(t)
+  t.match(await restore(lobby, 'monday', '--saves', at('restored')), { exitCode: 0 })
+  const back = await start('empty', 'lobby', { saves: at('restored') })
+  const { session, state } = await back.logIn('ann')
+  await session.storage('vault').take(GEM, 64)
+  t.equal(state.bag[GEM], 64)
+})
+
+t.test('a server that is restored alone takes players only from a backend that has survived', async (t) => {
+  const { at, lobby, start } = await lostWithBackend(t)
+  await lobby.stop()
+  renameSync(at('lobby'), at('lost'))
+  await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
+  const alone = await start('empty')
+  await t.rejects(alone.node.storages.create({ id: 'probe' }, { timeoutMs: 4_000 }), {
+    code: 'STORE_WENT_BACK',
+  })
+  await t.rejects(alone.logIn('ann', { signal: AbortSignal.timeout(3_000) }), { code: 'ABORTED' })
+  await alone.stop()
+
+  const back = await start('former')
+  t.equal(await visit(back), 34)
+  await until(() => back.node.storage('vault').quantity(GEM), { is: 30n })
 })
 
 t.test('disposable servers are no peers on which a lone restore could rely', async (t) => {

@@ -114,7 +114,7 @@ t.test('such a mesh also comes back from the backups of several servers', async 
   const restore = (...words: string[]) => silo(['backup', 'restore', '--yes', ...words])
   t.match(await restore(at('backup-a'), at('backup-b'), '--whole-mesh'), {
     exitCode: 64,
-    stderr: /alone with --whole-mesh, which founds a group, and with --keep/,
+    stderr: /alone with --whole-mesh, and with --keep/,
   })
   t.match(await restore(at('backup-a'), '--whole-mesh', '--keep', 'b', '-d', at('new-a')), { exitCode: 0 })
   t.match(await restore(at('backup-b'), '-d', at('new-b')), { exitCode: 0 })
@@ -124,21 +124,27 @@ t.test('such a mesh also comes back from the backups of several servers', async 
   await until(() => a.storage('vault').quantity(GEM), { is: 10n })
 })
 
-t.test('no group is founded for a backup whose strong keys are in a backend', async (t) => {
-  const mesh = new LoopbackMesh(t)
-  for (const name of ['unused', 'used']) {
-    const node = await mesh.start(name, { backend: new MemoryBackend(), strongKeys: 'backend' })
-    await serveAdmin(node)
-    if (name === 'used') await node.anchors.create(PLACE, { timeoutMs: 60_000 })
-    const backup = join(mesh.directory, `backup-${name}`)
-    const made = await silo(['backup', 'create', backup, '-d', join(mesh.directory, name)])
-    t.equal(made.exitCode, 0, made.stderr)
-    await node.stop()
-    t.match(await silo(['backup', 'verify', backup]), { exitCode: 0 })
-    for (const way of ['--rehearsal', '--whole-mesh'])
-      t.match(await silo(['backup', 'restore', backup, way, '--yes', '-d', join(mesh.directory, 'new')]), {
-        exitCode: 64,
-        stderr: /no Raft group.* backend/,
-      })
-  }
-})
+t.test(
+  'a backup whose strong keys are in a backend is restored into an empty one, but not rehearsed',
+  async (t) => {
+    const mesh = new LoopbackMesh(t)
+    for (const name of ['unused', 'used']) {
+      const node = await mesh.start(name, { backend: new MemoryBackend(), strongKeys: 'backend' })
+      await serveAdmin(node)
+      if (name === 'used') await node.storages.create({ id: 'vault' }, { timeoutMs: 60_000 })
+      const backup = join(mesh.directory, `backup-${name}`)
+      const made = await silo(['backup', 'create', backup, '-d', join(mesh.directory, name)])
+      t.equal(made.exitCode, 0, made.stderr)
+      await node.stop()
+      t.match(await silo(['backup', 'verify', backup]), { exitCode: 0 })
+      const dataDir = join(mesh.directory, `new-${name}`)
+      const restore = (way: string) => silo(['backup', 'restore', backup, way, '--yes', '-d', dataDir])
+      t.match(await restore('--rehearsal'), { exitCode: 64, stderr: /no Raft group.* backend/ })
+      t.match(await restore('--whole-mesh'), { exitCode: 0, stderr: /needs an empty backend/ })
+      const back = await mesh.start(name, { backend: new MemoryBackend(), strongKeys: 'backend', dataDir })
+      const found = await back.storages.get('vault', { linearizable: true, timeoutMs: 60_000 })
+      t.equal(found !== undefined, name === 'used')
+      await back.stop()
+    }
+  },
+)

@@ -10,6 +10,7 @@
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { uuidV7Ms } from '../../base/util/uuid.js'
+import { BACKEND_GROUP } from '../../consensus/home/core/other-homes.js'
 
 /** A backup from before more restores than this counts as one of another history. */
 export const MAX_RESTORES = 16
@@ -69,8 +70,9 @@ export function isFromBefore(
   const origin = originIn(features)
   const isOf = (groupId: string) =>
     origin === groupFeature(groupId, false) || origin === groupFeature(groupId, true)
-  if (origin === BLANK || isOf(group)) return false
-  if (terms.formerGroups.some(isOf)) return true
+  // The group of a backend has the same id before and after a restore.
+  if (origin === BLANK || (isOf(group) && !group.startsWith(BACKEND_GROUP))) return false
+  if (!isOf(group) && terms.formerGroups.some(isOf)) return true
   // Only the clocks are left to go by, which is a guess.
   return beganMs(replicaId) < beganMs(terms.replica)
 }

@@ -1,5 +1,7 @@
+import { MemoryBackend } from '../../backends/memory/memory-backend.js'
 import { FIRST_EPOCH } from '../../consensus/group/raft-records.js'
 import { founding } from '../../consensus/raft/raft-node.js'
+import type { MeshNodeOptions } from '../config/config.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
@@ -13,6 +15,7 @@ export interface RestoreAccess {
     NodeCore['durableState'],
     'committer' | 'incarnation' | 'raftDisk' | 'takeNewIncarnation'
   >
+  readonly freshness: Pick<NodeCore['freshness'], 'isCurrent'>
   readonly retirements: Pick<NodeCore['retirements'], 'markRestored'>
 }
 
@@ -37,4 +40,10 @@ export async function recordEmptyGroup(node: MeshNode): Promise<void> {
     ...raftDisk.persist({ ...hardState, term: 1 }, []),
   ]
   await durableState.whenDurable(durableState.append(records))
+}
+
+/** The options with which an offline node writes its strong keys to an empty backend of this name, which ends with the process. */
+export function scratchBackend(name: string): Partial<MeshNodeOptions> {
+  const memory = new MemoryBackend()
+  return { backend: { name, connect: (options) => memory.connect(options) }, strongKeys: 'backend' }
 }

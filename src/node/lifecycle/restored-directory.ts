@@ -8,7 +8,7 @@ import { isolateRehearsal, REHEARSAL_KEY_NAME } from './rehearsal.js'
 /** A restore writes this file before any other, and removes it as its last step. */
 export const UNFINISHED_RESTORE_NAME = 'restore-unfinished'
 
-/** Marks a server that was restored without its mesh, until it has rejoined the Raft group. */
+/** Marks a server that was restored without its mesh, until its copy of the strong keys is current. */
 export const RESTORED_ALONE_NAME = 'restored-alone'
 
 const ofRestores = new WeakSet<Environment>()
@@ -54,7 +54,7 @@ export function watchRejoining(
   if (!isRestoredAlone) return () => false
   logger.warn(
     {},
-    'this server was restored from a backup, and its logins wait until it has met a server that was not. If the other servers are lost too, restore with --whole-mesh',
+    "this server was restored from a backup, and its logins wait until it has met a server that was not, or a backend that has the mesh's data. If those are lost too, restore with --whole-mesh",
   )
   let isRejoining = true
   freshness.listen(() => {

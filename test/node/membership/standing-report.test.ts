@@ -1,5 +1,5 @@
 import t from 'tap'
-import { recoverMesh } from '../../../src/backup/restore.js'
+import { recoverMesh } from '../../../src/backup/recover-mesh.js'
 import type { SyncSubscriber } from '../../../src/base/model/subscriber.js'
 import { loggedState } from '../../../src/consensus/group/committed-state.js'
 import { GROUP_RESTORED_KEY, STANDING_PREFIX } from '../../../src/consensus/kv/group-keys.js'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { Manifest } from '../../../src/backup/manifest.js'
-import { recoverMesh } from '../../../src/backup/restore.js'
+import { recoverMesh } from '../../../src/backup/recover-mesh.js'
 import {
   type MeshNode,
   memorySaves,

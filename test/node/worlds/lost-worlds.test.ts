@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import { recoverMesh } from '../../../src/backup/restore.js'
+import { recoverMesh } from '../../../src/backup/recover-mesh.js'
 import { DiskFullError } from '../../../src/base/model/errors.js'
 import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { readTextFile } from '../../../src/base/util/text-file.js'

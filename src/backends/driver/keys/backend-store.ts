@@ -43,6 +43,8 @@ export interface BackendStoreOptions extends LogCopyOptions {
   readonly authenticator: Authenticator
   /** How often the server checks whether the log was altered. */
   readonly checksumIntervalMs: number
+  /** Whether the server was restored from a backup without its mesh. */
+  readonly isRestoredAlone?: boolean | undefined
   /** Sends a message through the backend, or drops it. */
   readonly post: (message: ServerMessage) => void
   /** Asks the owner to call `exchange`. */
@@ -84,10 +86,16 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
   private reportedIndex = 0
   /** The last index of a snapshot loaded from the backend, for which the log may hold no command to compare with. */
   private trustedIndex = 0
+  /**
+   * False for a server that was restored alone, until the backend has confirmed its copy. If it filled an empty backend, the
+   * whole mesh would go back to that backup without knowing it (invariant F13).
+   */
+  private mayRestoreLog: boolean
   private timer: Timer | undefined
 
   constructor(private readonly options: BackendStoreOptions) {
     super(options.environment, options.serverId)
+    this.mayRestoreLog = !options.isRestoredAlone
     this.codec = new LogCodec(options.authenticator, options.environment.random)
     this.copy = new LogCopy(options)
     this.queue = new CommandQueue({
@@ -272,9 +280,10 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     if (this.hasLaterHome) return false
     for (let given = 0; given < MAX_GIVEN_BACK; given++) {
       const found = await followLog(call, this, this.codec)
+      this.mayRestoreLog ||= found === 'current'
       if (found === 'current' || found === 'incomplete') return found === 'current'
       this.epochs.wentBack(this.machine.get(STORE_KEY))
-      if (found !== 'another' && (await this.giveBack(call, found))) continue
+      if (found !== 'another' && this.mayRestoreLog && (await this.giveBack(call, found))) continue
       if (!(await this.compareHistories(call))) return false
     }
     throw new BackendCallError('the backend did not retain the log entries written to it')
@@ -363,13 +372,14 @@ export class BackendStore extends LoggedStore implements LogDriver, LogTarget {
     return giveBack(call, page, { codec, copy, onFit })
   }
 
-  /** Resolves diverged histories in favour of the later one. Returns false if the log cannot be read. */
+  /** Resolves diverged histories in favour of the later one. Returns false if the log cannot be read or replaced. */
   private async compareHistories(call: Call): Promise<boolean> {
     const theirs = new ReadState()
     if ((await followLog(call, theirs, this.codec)) !== 'current') return false
     this.floor.remember(theirs.machine.revision)
-    if (isLater(this.machine, theirs.machine)) await this.putBack(call, theirs.end.index)
-    else await this.replaced(theirs)
+    if (!isLater(this.machine, theirs.machine)) await this.replaced(theirs)
+    else if (this.mayRestoreLog) await this.putBack(call, theirs.end.index)
+    else return false
     return true
   }
 
