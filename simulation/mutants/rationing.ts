@@ -1,4 +1,4 @@
-import { Machine } from '../../src/items/withdrawals/core/rationing/machines.js'
+import { Machine } from '../../src/items/withdrawals/core/rationing/machine.js'
 import { Rationing } from '../../src/items/withdrawals/core/rationing/rationing.js'
 import type { Mutant } from './mutant.js'
 
@@ -19,7 +19,7 @@ export const rationingMutants: readonly Mutant[] = [
     name: 'a-blocked-machine-is-dealt-its-share-for-ever',
     invariant: 'W26',
     apply(run) {
-      run.override(Machine.prototype, 'lapses', () => () => false)
+      run.override(Machine.prototype, 'lapse', () => () => 0)
       run.override(Machine.prototype, 'levelAt', (original) => {
         return function (nowMs) {
           const level = original.call(this, nowMs)

@@ -398,7 +398,8 @@ t.test("a machine's short take says that the rest is for others", async (t) => {
   factory.loop(0, inBatchesOf(100))
   await factory.run(5)
   const { amount, shortfall } = await mesh.passUntil(factory.pool(0).take(ORE, 64, { machine: 'late' }))
-  t.match({ amount, shortfall }, { amount: 0n, shortfall: { reason: 'storage-lacks', rationed: true } })
+  t.ok(amount > 0n && amount <= 15n, `its share of three seconds is at most 15, and it got ${amount}`)
+  t.match(shortfall, { reason: 'storage-lacks', rationed: true })
 })
 
 t.test('the name of a machine is checked, and has no effect where nothing is scarce', async (t) => {

@@ -1,6 +1,7 @@
 import type { EntryRow } from '../../../../state/model/rows.js'
 import { Dealer, type Turn } from './dealer.js'
-import { MAX_LEVEL, type Machine, Machines, type Want } from './machines.js'
+import { MAX_LEVEL, type Machine, type Want } from './machine.js'
+import { Machines } from './machines.js'
 import type { RationingPorts } from './rationing-ports.js'
 import { Scarcity } from './scarcity.js'
 import { StandingClaims } from './standing-claims.js'
@@ -16,6 +17,8 @@ const UNPRODUCED_MS = 120_000
 const RECIPE = { items: 256, productionMs: 30_000 } as const
 /** A machine that has just asked does not make the server read all cells again. */
 const SURVEY_GAP_MS = 100
+/** The first deposits that a server sees count as the production of at least this time. */
+const LEAST_WATCHED_MS = 1_000
 
 /** Divides one item between the machines of this server and the standing claims of others. */
 export class Ration {
@@ -33,6 +36,7 @@ export class Ration {
   private rest = 0
   /** When the stock was last too small. */
   private lackedMs: number
+  private readonly followedMs: number
   private surveyedMs = Number.NEGATIVE_INFINITY
   private needsSurvey = false
   private needsDeal = false
@@ -44,7 +48,7 @@ export class Ration {
   ) {
     this.suppliers = new Suppliers(ports.partition, entry)
     this.claims = new StandingClaims(ports, entry)
-    this.lackedMs = lookedMs
+    this.lackedMs = this.followedMs = lookedMs
   }
 
   /**
@@ -90,18 +94,37 @@ export class Ration {
     const machine = this.machines.asked(want, nowMs)
     machine.mayBeRecipe =
       want.amount <= Math.max(RECIPE.items, (this.scarcity.production * RECIPE.productionMs) / PRODUCTION_MS)
-    let allowed = held
+    let [earned, allowed] = [held, held]
     // The items of a save that fails are of no use to anybody but the machines in that save.
     if (held > 0 && this.isDealt(nowMs) && !this.ownsFailingInsertion(want, held)) {
       const spare = this.spare(nowMs)
-      allowed = Math.min(held, machine.due + spare)
+      earned = Math.min(held, machine.due + spare)
+      allowed = Math.max(earned, Math.min(held, machine.advanceAt(nowMs, this.share(nowMs))))
     }
-    machine.answered(allowed, nowMs)
+    machine.answered(allowed, earned, nowMs)
     if (allowed < want.amount) {
       this.scarcity.wentShort(nowMs)
       this.needsDeal = true
     }
     return { machine, allowed }
+  }
+
+  /** The rights that a machine may fetch from other servers, because it has just arrived and no deal here has provided for it. */
+  borrowable(machine: Machine, nowMs: number): number {
+    return machine.borrowableAt(nowMs, this.share(nowMs))
+  }
+
+  /**
+   * A machine's part of one lump of the production. The machines of other servers are unknown here, so they count as one. That
+   * errs on the generous side, which costs the others nothing in the end, because real turns pay an advance back.
+   */
+  private share(nowMs: number): number {
+    const { machines, scarcity } = this
+    if (!scarcity.isProduced(nowMs)) return 0
+    const watchedMs = Math.max(LEAST_WATCHED_MS, nowMs - this.followedMs)
+    const summedMs = PRODUCTION_MS * (1 - Math.exp(-watchedMs / PRODUCTION_MS))
+    const lump = (scarcity.production * LUMP_MS) / summedMs
+    return Math.min(MAX_LEVEL, Math.ceil(lump / (Math.max(1, machines.distinct) + 1)))
   }
 
   took(machine: Machine, amount: number, nowMs: number): void {
@@ -166,7 +189,7 @@ export class Ration {
     this.lookedMs = nowMs
     scarcity.age(elapsedMs)
     this.ownProduction *= Math.exp(-elapsedMs / LUMP_MS)
-    const hasLapsed = machines.age(elapsedMs, nowMs)
+    const hasLapsed = machines.age(elapsedMs, nowMs, this.share(nowMs))
     this.survey(nowMs)
     this.judgeStock(nowMs)
     claims.expire(scarcity.isPlentiful, nowMs)

@@ -9,7 +9,8 @@ import type { Quantity } from '../../../../state/model/rights.js'
 import type { EntryRow } from '../../../../state/model/rows.js'
 import type { RowHolder } from '../../../../state/table/row-holders.js'
 import type { Appetite, BorrowAnswer, BorrowAsk } from '../effects.js'
-import { MAX_LEVEL, NO_APPETITE, type Want } from './machines.js'
+import { MAX_LEVEL, type Want } from './machine.js'
+import { NO_APPETITE } from './machines.js'
 import { Ration } from './ration.js'
 import type { RationingPorts } from './rationing-ports.js'
 
@@ -84,6 +85,13 @@ export class Rationing implements RowHolder {
   /** Whether rights come to the machines here unasked, so that their polls and reserves would only rob others. */
   isDealt(entry: EntryRow, nowMs: number): boolean {
     return this.rations.get(entry)?.isDealt(nowMs) ?? false
+  }
+
+  /** As `Ration.borrowable`. */
+  borrowable(entry: EntryRow, name: string, nowMs: number): number {
+    const ration = this.rations.get(entry)
+    const machine = ration?.machines.get(name)
+    return ration && machine ? ration.borrowable(machine, nowMs) : 0
   }
 
   /** How many of the `held` rights, which the machine could spend and wants, it may take now. */

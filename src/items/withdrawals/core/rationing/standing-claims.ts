@@ -3,7 +3,7 @@ import { subtractQuantities } from '../../../../state/model/quantity.js'
 import type { EntryRow } from '../../../../state/model/rows.js'
 import type { Appetite, BorrowAsk } from '../effects.js'
 import type { Hand, Turn } from './dealer.js'
-import { MAX_LEVEL, REMEMBERED_MS } from './machines.js'
+import { MAX_LEVEL, REMEMBERED_MS } from './machine.js'
 import type { RationingPorts } from './rationing-ports.js'
 import { SERVED_MS } from './suppliers.js'
 

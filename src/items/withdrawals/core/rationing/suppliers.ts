@@ -7,7 +7,7 @@ import type { ReplicaState } from '../../../../state/partition/replica-state.js'
 import type { Appetite, BorrowAnswer, BorrowAsk } from '../effects.js'
 import { grantedInAll, shownHere } from '../granted-in-all.js'
 import type { Reachable } from '../settlement-conditions.js'
-import { REMEMBERED_MS } from './machines.js'
+import { REMEMBERED_MS } from './machine.js'
 
 /** How long a holder serves a standing claim from its first grant on. One that gets nothing stands for `REMEMBERED_MS`. */
 export const SERVED_MS = 10_000
