@@ -117,6 +117,7 @@ const GATE = [
   'node/replication/routing',
   'node/rights/former-rights',
   'node/rights/late-grant',
+  'node/rights/pulses',
   'node/rights/rationing',
   'node/rights/rationing-safety',
   'node/rights/withdrawals',

@@ -39,6 +39,11 @@ export class TokenBucket {
     return Math.floor(this.credit / TOKEN)
   }
 
+  isFull(nowUs: number): boolean {
+    this.accrue(nowUs)
+    return this.credit >= this.most()
+  }
+
   take(count: number): void {
     this.credit -= count * TOKEN
   }

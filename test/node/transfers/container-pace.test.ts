@@ -65,7 +65,6 @@ for (const direction of ['input', 'output'] as const)
       vault.deposit(ORE, 5_000)
       const machine = new Machine(5_000)
       await attach(machine, { direction, rate })
-      await mesh.pass(ROUND_MS)
       const leads: number[] = []
       for (let round = 1; round <= 40; round++) {
         await mesh.pass(ROUND_MS)
