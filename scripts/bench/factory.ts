@@ -17,6 +17,7 @@ const MOST_SECONDS_OF_PLENTY = 60
 const COLUMNS: readonly (keyof Figures)[] = [
   'jain',
   'worst_share',
+  'trick_share',
   'demand_met',
   'delivered',
   'idle_s',
@@ -25,6 +26,7 @@ const COLUMNS: readonly (keyof Figures)[] = [
   'cpu_ms_per_s',
 ]
 const COSTS = ['kb_per_s', 'frames_per_s', 'cpu_ms_per_s'] as const
+const OWN_LOOPS: readonly (keyof typeof WAYS)[] = ['extract', 'try', 'take']
 const LABEL_WIDTH = 20
 
 /**
@@ -104,12 +106,18 @@ function tableLine(label: string, cells: readonly string[]): string {
 function settingsOf(flags: Flags, seconds: number) {
   if (seconds < 5)
     throw new UsageError('--seconds: at least 5, because a cycle of the factory takes a second')
+  const way = oneOf('way', flags.way ?? 'hoppers', namesOf(WAYS))
+  const machines = oneOf('machines', flags.machines ?? 'equal', namesOf(LAYOUTS))
+  if ('trick' in LAYOUTS[machines] && !OWN_LOOPS.includes(way))
+    throw new UsageError(
+      `--machines ${machines}: needs a game's own loop, so add --way ${OWN_LOOPS.join(' or ')}`,
+    )
   return {
     servers: wholeNumber(flags, 'servers', 2, 100) ?? 11,
     kinds: wholeNumber(flags, 'kinds', 1, 10_000) ?? 200,
     roundTripMs: wholeNumber(flags, 'rtt', 0, 1_000),
-    way: oneOf('way', flags.way ?? 'hoppers', namesOf(WAYS)),
-    machines: oneOf('machines', flags.machines ?? 'equal', namesOf(LAYOUTS)),
+    way,
+    machines,
     warmUpSeconds: wholeNumber(flags, 'warm', 0, 3_600) ?? 20,
     seed: wholeNumber(flags, 'seed', 1, Number.MAX_SAFE_INTEGER) ?? 1,
     seconds,

@@ -52,6 +52,7 @@ export class Books {
         rivals.map(({ before, consumer }) => ({
           wanted: consumer.wantedPerMs * elapsedMs,
           got: receivedBy(consumer) - before,
+          isTricky: consumer.machine.trick !== undefined,
         })),
       )
   }

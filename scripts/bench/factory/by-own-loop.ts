@@ -16,7 +16,8 @@ function ownLoop(feed: Feed, feedsPerCycle = 1): Way {
     const pool = node.storage(POOL)
     const feedAfter = async (ms: number) => {
       await mesh.after(ms)
-      await Promise.all(site.machines.map((each) => feed(pool, each, { machine: each.name })))
+      const asking = site.machines.filter(({ isPaused }) => !isPaused)
+      await Promise.all(asking.map((each) => feed(pool, each, { machine: each.name })))
     }
     const delays = Array.from(
       { length: feedsPerCycle },

@@ -4,6 +4,8 @@ import { fairShares } from '../../../simulation/checkers/fair-shares.js'
 export interface Claim {
   readonly wanted: number
   readonly got: number
+  /** Set if it pulses or renames itself on purpose. */
+  readonly isTricky?: boolean
 }
 
 /** What each rival got, as a multiple of its fair share of what all got. If nobody got anything, all have 0. */

@@ -26,21 +26,40 @@ export interface Ingredient {
 /** A machine has space for the ingredients of this many cycles, and of two crafts at least. */
 const BUFFERED_CYCLES = 5
 
+/** How a machine tries to get more than its share. Each acts on it once in so many cycles. */
+export interface Trick {
+  readonly kind: 'pulses' | 'renames'
+  readonly cycles: number
+}
+
 export class Machine {
   box = boxOf()
   /** The most items of each ingredient that its box holds. */
   readonly size: number
   private crafts = 0
+  private cycles = 0
   /** The part of a craft that earlier cycles have left over. */
   private progress = 0
 
   constructor(
-    readonly name: string,
+    private readonly id: string,
     readonly recipe: readonly Ingredient[],
     readonly craftsPerCycle: number,
+    readonly trick?: Trick,
   ) {
     const largest = Math.max(...recipe.map(({ amount }) => amount))
-    this.size = largest * Math.max(2, Math.ceil(BUFFERED_CYCLES * craftsPerCycle))
+    const cycles = BUFFERED_CYCLES + (trick?.kind === 'pulses' ? trick.cycles : 0)
+    this.size = largest * Math.max(2, Math.ceil(cycles * craftsPerCycle))
+  }
+
+  get name(): string {
+    const { cycles, id, trick } = this
+    return trick?.kind === 'renames' ? `${id}-${Math.floor(cycles / trick.cycles)}` : id
+  }
+
+  /** Whether it asks for nothing in this cycle. */
+  get isPaused(): boolean {
+    return this.trick?.kind === 'pulses' && this.cycles % this.trick.cycles !== 0
   }
 
   /** What it can use of all its ingredients together. */
@@ -59,6 +78,7 @@ export class Machine {
 
   /** Runs one cycle. Time in which it lacks an ingredient is lost. */
   work(): void {
+    this.cycles += 1
     const due = this.progress + this.craftsPerCycle
     const possible = this.recipe.map(({ amount, item }) => this.box.count(item) / amount)
     const crafts = Math.floor(Math.min(due, ...possible))

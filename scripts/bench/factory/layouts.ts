@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../src/base/util/seeded-random.js'
-import { Farm, type Floor, Machine, type Site } from './floor.js'
+import { Farm, type Floor, Machine, type Site, type Trick } from './floor.js'
 
 /** What the machines of one recipe are like. */
 interface Layout {
@@ -8,6 +8,8 @@ interface Layout {
   /** The speeds of the machines on a server, as multiples of the usual one. The servers take these lists in turn. */
   readonly speeds: readonly (readonly number[])[]
   readonly isOnProducers?: boolean
+  /** The first machine of each kind on the first two servers that consume does this. One of them has a neighbour. */
+  readonly trick?: Trick['kind']
 }
 
 export const LAYOUTS = {
@@ -17,6 +19,8 @@ export const LAYOUTS = {
   crowded: { amounts: [1], speeds: [[1], Array<number>(10).fill(1)] },
   recipes: { amounts: [1, 2, 3], speeds: [[1]] },
   batches: { amounts: [64], speeds: [[1]] },
+  pulsing: { amounts: [1], speeds: [[1], [1, 1]], trick: 'pulses' },
+  renaming: { amounts: [1], speeds: [[1], [1, 1]], trick: 'renames' },
 } as const satisfies Record<string, Layout>
 
 /** Production as a share of demand, and the stock of each kind at the start. */
@@ -34,6 +38,8 @@ export interface FloorSettings {
 }
 
 const MOST_PRODUCERS = 3
+/** The kinds take these periods of a trick in turn. They lie on both sides of the time after which a due lapses. */
+const TRICK_CYCLES = [1, 2, 4, 7, 10]
 /** A usual machine uses between these numbers of items in a cycle, depending on its recipe. */
 const USE = { least: 10, most: 90 }
 
@@ -43,7 +49,7 @@ export function producersAmong(servers: number): number {
 
 /** The same settings give the same floor. Kinds differ in name, use and supply, or compression would look better than it is. */
 export function buildFloor(settings: FloorSettings): Floor {
-  const { amounts, isOnProducers, speeds }: Layout = LAYOUTS[settings.machines]
+  const { amounts, isOnProducers, speeds, trick }: Layout = LAYOUTS[settings.machines]
   const { ofDemand, stock } = SUPPLIES[settings.supply]
   const random = new SeededRandom(settings.seed)
   const sites = Array.from({ length: settings.servers }, (_, number) => newSite(number, random))
@@ -56,8 +62,10 @@ export function buildFloor(settings: FloorSettings): Floor {
     const usualCrafts = random.integer(USE.least, USE.most) / Math.max(...amounts)
     let demandPerMs = 0
     for (const [number, { cycleMs, id, machines }] of consumers.entries()) {
-      for (const speed of speeds[number % speeds.length]!) {
-        machines.push(new Machine(`${id}-m${machines.length}`, recipe, speed * usualCrafts))
+      for (const [place, speed] of speeds[number % speeds.length]!.entries()) {
+        const cycles = TRICK_CYCLES[items.length % TRICK_CYCLES.length]!
+        const itsTrick = trick && number < 2 && place === 0 ? { kind: trick, cycles } : undefined
+        machines.push(new Machine(`${id}-m${machines.length}`, recipe, speed * usualCrafts, itsTrick))
         demandPerMs += (speed * usualCrafts) / cycleMs
       }
     }

@@ -10,6 +10,8 @@ export interface Figures {
   readonly jain: number
   /** The least that any machine got of any kind in any minute, as a multiple of its fair share. */
   readonly worst_share: number
+  /** The most that a machine which pulses or renames itself got over the whole run, as such a multiple. Null if there is none. */
+  readonly trick_share: number | null
   /** What the machines got, as a share of what they could have used. */
   readonly demand_met: number
   /** What the machines got, as a share of what was deposited. Null for a pool that began with a stock. */
@@ -74,6 +76,7 @@ async function measureFor(
   const periodMs = (seconds * 1_000) / periods
   const minutes: Claim[][][] = []
   const idle: number[] = []
+  const endRun = books.beginPeriod()
   while (minutes.length < periods) {
     const endPeriod = books.beginPeriod()
     for (let leftMs = periodMs; leftMs > 0; leftMs -= SAMPLE_MS) {
@@ -88,10 +91,14 @@ async function measureFor(
   const deposited = books.totals().deposited - before.deposited
   const received = books.totals().received - before.received
   const shares = minutes.map((kinds) => kinds.map(relativeShares))
+  const tricks = endRun(seconds * 1_000).flatMap((rivals) =>
+    relativeShares(rivals).filter((_, place) => rivals[place]!.isTricky),
+  )
   const beganEmpty = floor.stock === 0
   return {
     jain: rounded(least(shares.map((kinds) => mean(kinds.map(jainIndex)))), 3),
     worst_share: rounded(least(shares.flat(2)), 2),
+    trick_share: tricks.length > 0 ? rounded(Math.max(...tricks), 2) : null,
     demand_met: rounded(received / sum(minutes.flat(2).map(({ wanted }) => wanted)), 3),
     delivered: beganEmpty ? rounded(received / deposited, 3) : null,
     idle_s: beganEmpty ? rounded(mean(idle) / (deposited / seconds), 1) : null,

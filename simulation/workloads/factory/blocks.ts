@@ -5,7 +5,7 @@ import { POOL } from '../../run/for-factory.js'
 import type { Run } from '../../run/run.js'
 import { inTurn, TIMEOUT_MS } from '../come-about.js'
 import { uuidOf } from '../containers.js'
-import { type FarmPlan, type MachinePlan, type Plan, perSecond } from './plan.js'
+import { type FarmPlan, type MachinePlan, type Plan, perSecond, TICKS_A_SECOND } from './plan.js'
 
 export type Block = FarmPlan | MachinePlan
 
@@ -20,6 +20,10 @@ export function isFarm(block: Block): block is FarmPlan {
   return 'item' in block
 }
 
+export function isPulsed(block: Block): boolean {
+  return !isFarm(block) && block.isPulsed === true
+}
+
 export function blocksOf({ farms, machines }: Plan): Block[] {
   return [...farms, ...machines]
 }
@@ -30,7 +34,7 @@ export function itemOf(block: Block): string {
 }
 
 export function sizeOf(block: Block): number {
-  return BUFFER_SECONDS * rateOf(block)
+  return isPulsed(block) ? block.amount : BUFFER_SECONDS * rateOf(block)
 }
 
 export function worldOf({ options }: Run, server: number): string {
@@ -60,7 +64,8 @@ async function connect(run: Run, plan: Plan, node: MeshNode, block: Block): Prom
   const transfer = {
     id: uuidOf(100 + place.position.x),
     items: [itemOf(block)],
-    rate: HEADROOM * rateOf(block),
+    // The first visit moves one round's share of the rate, which has to be enough for a pulse.
+    rate: isPulsed(block) ? block.amount * TICKS_A_SECOND : HEADROOM * rateOf(block),
   }
   if (block.way === 'anchor') {
     const to = uuidOf(200 + place.position.x)

@@ -26,6 +26,10 @@ export interface MachinePlan extends Pace {
   readonly server: number
   readonly way: Way
   readonly items: readonly string[]
+  /** Set if it runs only for a moment in each cycle. A hopper is attached just for that tick. */
+  readonly isPulsed?: true
+  /** Set if the game gives it a new name after each so many ticks. */
+  readonly renamedTicks?: number
 }
 
 /** A farm makes `amount` of its item once a second. */
@@ -51,6 +55,13 @@ const BATCHES: readonly Pace[] = [
   { amount: 16, ticks: 3 },
   { amount: 64, ticks: 12 },
 ]
+/** Their pauses lie on both sides of the time after which a due lapses. */
+const PULSES: readonly Pace[] = [
+  { amount: 4, ticks: 14 },
+  { amount: 6, ticks: 34 },
+]
+const PULSED_WAYS: readonly Way[] = ['extract', 'take', 'hopper']
+const RENAMED_TICKS = [4, 20, 48]
 const RECIPE: Pace = { amount: 4, ticks: 1 }
 const OWN_LOOPS: readonly Way[] = ['extract', 'take', 'try']
 const IN_WORLDS: readonly Way[] = ['hopper', 'chunk', 'anchor']
@@ -63,7 +74,7 @@ export function drawPlan(run: Run, random: SeededRandom): Plan {
   const victim = random.pick(servers.slice(1).filter(hasWorld))
   const others = servers.filter((server) => server !== victim)
   const machines: MachinePlan[] = []
-  const add = (server: number, way: Way, items: readonly string[], pace: Pace) =>
+  const add = (server: number, way: Way, items: readonly string[], pace: Pace & Partial<MachinePlan>) =>
     machines.push({ name: `machine-${machines.length}`, server, way, items, ...pace })
   const addPlain = (server: number, item: string, pace: Pace) => {
     const way = random.pick(hasWorld(server) ? [...OWN_LOOPS, ...IN_WORLDS] : OWN_LOOPS)
@@ -89,6 +100,17 @@ export function drawPlan(run: Run, random: SeededRandom): Plan {
       return { name: `farm-${number}-${server}`, server, way, item, amount }
     })
   })
+  const odd = random.fork('odd machines')
+  for (const item of run.items) {
+    const server = odd.pick(servers)
+    const way = odd.pick(PULSED_WAYS.filter((each) => hasWorld(server) || each !== 'hopper'))
+    add(server, way, [item], { ...odd.pick(PULSES), isPulsed: true })
+    if (odd.chance(0.5))
+      add(odd.pick(others), odd.pick(['extract', 'take']), [item], {
+        ...HUNGRY,
+        renamedTicks: odd.pick(RENAMED_TICKS),
+      })
+  }
   return { machines, farms, victim }
 }
 

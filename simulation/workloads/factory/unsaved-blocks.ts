@@ -3,7 +3,7 @@ import type { AttachedContainer } from '../../../src/items/containers/attached-c
 import type { Container } from '../../../src/items/containers/container.js'
 import type { Storage } from '../../../src/items/storage/storage.js'
 import { POOL } from '../../run/for-factory.js'
-import { type Block, isFarm, itemOf, placeOf, sizeOf, worldOf } from './blocks.js'
+import { type Block, isFarm, isPulsed, itemOf, placeOf, sizeOf, worldOf } from './blocks.js'
 import type { FarmPlan, MachinePlan } from './plan.js'
 import type { Shift } from './shift.js'
 
@@ -11,7 +11,7 @@ const TAKE_TIMEOUT_MS = 1_000
 
 interface Hopper {
   held: number
-  attached?: AttachedContainer
+  attached?: AttachedContainer | undefined
 }
 
 /** The farms and machines of one process that belong to no session. Every move of theirs goes into the books. */
@@ -33,6 +33,11 @@ export class UnsavedBlocks {
   }
 
   tick(): void {
+    for (const [block, hopper] of this.hoppers) {
+      if (!isPulsed(block)) continue
+      hopper.attached?.detach()
+      hopper.attached = undefined
+    }
     for (const block of this.blocks)
       if (this.shift.isDue(block)) this.shift.attempt(`run ${block.name}`, () => this.operate(block))
   }
@@ -97,8 +102,8 @@ export class UnsavedBlocks {
 
   /** A blocked machine goes on asking, and then aborts. */
   private extract(machine: MachinePlan): void {
-    const { amount, items, name, way } = machine
-    using transaction = this.pool.transaction({ machine: name })
+    const { amount, items, way } = machine
+    using transaction = this.pool.transaction({ machine: this.nameOf(machine) })
     const found = Math.min(...items.map((item) => Number(transaction.extract(item, amount))))
     if (this.shift.isBlocked || (way === 'recipe' && found < amount)) return
     transaction.commit()
@@ -113,13 +118,13 @@ export class UnsavedBlocks {
   private async take(machine: MachinePlan): Promise<void> {
     if (this.waiting.has(machine)) return
     const { books } = this.shift.works
-    const { amount, name } = machine
+    const { amount } = machine
     // If the process ends before the answer, the call may have taken anything up to its limit.
     const unanswered = books.mayHaveMoved(itemOf(machine), -amount)
     this.waiting.add(machine)
     try {
       const taken = await this.pool.take(itemOf(machine), amount, {
-        machine: name,
+        machine: this.nameOf(machine),
         timeoutMs: TAKE_TIMEOUT_MS,
       })
       this.used(machine, Number(taken.amount))
@@ -132,6 +137,10 @@ export class UnsavedBlocks {
       books.cancel(unanswered)
       this.waiting.delete(machine)
     }
+  }
+
+  private nameOf({ name, renamedTicks }: MachinePlan): string {
+    return renamedTicks ? `${name}-${Math.floor(this.shift.ticks / renamedTicks)}` : name
   }
 
   private used({ items, name }: MachinePlan, amount: number): void {
