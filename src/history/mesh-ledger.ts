@@ -1,7 +1,7 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import { type Origin, originIn, serverOfRun } from '../durable/ledger/core/spans.js'
-import type { LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
-import { type LedgerEntry, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
+import type { LedgerFilter, LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
+import { isOfNamesake, type LedgerEntry, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
 import { copyOfCursor, type PageCursor, writeCursor } from './core/page-cursor.js'
@@ -113,17 +113,17 @@ export function mergeLedgers(
 export async function mergeSums(
   pacing: Pacing,
   ledgers: readonly ServerLedger[],
-  groupBy: readonly LedgerGroup[],
+  asked: LedgerFilter & { readonly groupBy: readonly LedgerGroup[] },
   presentKey: (item: string) => string,
 ): Promise<Omit<MeshLedgerSums, 'shortfalls'>> {
-  const all = new LedgerSums(groupBy)
+  const all = new LedgerSums(asked.groupBy)
   const servers: LedgerSource[] = []
   for (const ledger of ledgers) {
     all.isTruncated = false
     all.gaps += ledger.details?.gaps ?? 0
-    await inSlices(pacing, ledger.details?.sums ?? [], (sum) =>
-      all.add({ ...sum, item: presentKey(sum.item) }),
-    )
+    await inSlices(pacing, ledger.details?.sums ?? [], (sum) => {
+      if (!isOfNamesake(sum, asked)) all.add({ ...sum, item: presentKey(sum.item) })
+    })
     servers.push(sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger))
   }
   const sums = await all.list(pacing)

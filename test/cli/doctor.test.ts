@@ -126,7 +126,7 @@ t.test('the ledgers of all servers show who took the diamonds', async (t) => {
   await a.node.storage('Vault').deposit('diamond[damage=1]', 9, { by: 'player:Alex' }).reached('STRONG')
   await a.node.storage('Vault').deposit('diamond_block', 1, { by: 'player:Alex' }).reached('STRONG')
   await b.node.storage('Vault').withdraw('diamond[damage=1]', 7, { by: 'player:Steve', level: 'STRONG' })
-  const search = ['ledger', '--timeout-ms', '30000', '--storage', 'vault', '--item', 'DIAMOND']
+  const search = ['ledger', '--timeout-ms', '30000', '--storage', 'Vault', '--item', 'DIAMOND']
 
   t.match(await a.run([...search, '--by', 'steve']), { stdout: /^$/, stderr: /no matching line .*--all/ })
   const all = await a.run([...search, '--all'])

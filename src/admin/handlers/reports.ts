@@ -110,14 +110,14 @@ export function reportHandlers(
       })
     },
     ledger: async (query, send, signal) => {
-      for await (const entry of node.ledger.entries({ ...withRange(query), signal }))
+      for await (const entry of node.ledger.entries({ ...ledgerOptionsOf(query), signal }))
         await send(toWire(entry))
     },
     ledger_mesh: async ({ timeout_ms: timeoutMs, ...query }) =>
-      toWire(await node.ledger.search({ ...withRange(query), timeoutMs })),
+      toWire(await node.ledger.search({ ...ledgerOptionsOf(query), timeoutMs })),
     ledger_sums: async ({ group_by: groups, timeout_ms: timeoutMs, ...query }) => {
       const groupBy = (groups ? groups.split(',') : []) as NonNullable<LedgerSumOptions['groupBy']>
-      return toWire(await node.ledger.sums({ ...withRange(query), groupBy, timeoutMs }))
+      return toWire(await node.ledger.sums({ ...ledgerOptionsOf(query), groupBy, timeoutMs }))
     },
     duplicates: async (_, send) => {
       for (const duplicate of node.duplicates.list()) await send(toWire(duplicate))
@@ -134,9 +134,21 @@ export function reportHandlers(
   }
 }
 
-export function withRange<Query extends { since_ms?: number; until_ms?: number }>(query: Query) {
+interface AskedFilter {
+  readonly storage?: string
+  readonly since_ms?: number
+  readonly until_ms?: number
+}
+
+/** As in every other route, a storage without a world is the shared one. */
+export function ledgerOptionsOf<Query extends AskedFilter>(query: Query) {
   const { since_ms: sinceMs, until_ms: untilMs, ...rest } = query
-  return { ...rest, ...(sinceMs !== undefined && { sinceMs }), ...(untilMs !== undefined && { untilMs }) }
+  return {
+    ...(query.storage !== undefined && { world: null }),
+    ...rest,
+    ...(sinceMs !== undefined && { sinceMs }),
+    ...(untilMs !== undefined && { untilMs }),
+  }
 }
 
 function describeSums({ rightsSum: rights, ...sums }: AuditEntry) {

@@ -9,7 +9,7 @@ import type { Handlers, Send } from '../handler.js'
 import type { HandlerInput, Output } from '../route.js'
 import type { rollbackRoutes } from '../routes/rollback.js'
 import { toWire } from '../wire.js'
-import { withRange } from './reports.js'
+import { ledgerOptionsOf } from './reports.js'
 
 type Routes = typeof rollbackRoutes
 type PlanLine = Exclude<Output<Routes['rollback_run']>, { type: 'progress' }>
@@ -76,7 +76,7 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
 
 function requestOf(asked: Omit<HandlerInput<Routes['rollback_draft']>, 'timeout_ms'>): RollbackRequest {
   const { resume, undo, ...filter } = asked
-  if (resume === undefined && undo === undefined) return withRange(filter)
+  if (resume === undefined && undo === undefined) return ledgerOptionsOf(filter)
   if (Object.keys(asked).filter((name) => name !== 'loose').length > 1)
     throw new InvalidArgumentError('resume and undo name a whole rollback, and go with no other selection')
   return undo === undefined ? { resume: resume! } : { undo }

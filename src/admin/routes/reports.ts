@@ -239,6 +239,8 @@ const ledgerFilter = {
   item: optionalText,
   pattern: optionalText,
   storage: optionalText,
+  /** The world of that storage. Without it, the shared one is meant. */
+  world: optionalText,
   by: optionalText,
   since_ms: optionalNumber,
   until_ms: optionalNumber,

@@ -17,6 +17,8 @@ const progress = v.picklist(['unfinished', 'short', 'done'])
 const selection = v.object({
   by: v.nullish(v.string()),
   storage: v.nullish(v.string()),
+  /** Empty for the shared storage. A rollback of an earlier version has none, and selects all storages of that name. */
+  world: v.nullish(v.string()),
   item: v.nullish(v.string()),
   loose: v.boolean(),
   since_ms: v.number(),
@@ -72,6 +74,7 @@ export const rollbackRoutes = {
     {
       by: optionalText,
       storage: optionalText,
+      world: optionalText,
       item: optionalText,
       loose: flag,
       since_ms: optionalNumber,

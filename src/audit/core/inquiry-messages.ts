@@ -38,8 +38,20 @@ const FAILED = 21
 const SAVE = 22
 const PASS_COMPRESSED = 23
 const SYNC = 24
+const TRANSFERS = 25
+/** The most transfers that one question is about. */
+export const MAX_TRANSFERS_ASKED = 200
 const MAX_ERROR_LENGTH = 1_000
 const GROUPS: readonly LedgerGroup[] = ['by', 'item', 'storage']
+
+/** How a transfer or a container transfer fares on the server that runs it. */
+export interface RunReport {
+  readonly transferId: string
+  readonly state: string
+  readonly moved: bigint
+  /** What a container has thrown. */
+  readonly error?: string | undefined
+}
 
 /** A question that one message answers. */
 export type Inquiry =
@@ -48,6 +60,8 @@ export type Inquiry =
   | { readonly type: 'sync' }
   /** Asks whether the server has a session of that save, or moves of it that are not final. */
   | { readonly type: 'save'; readonly scope: string }
+  /** Asks about those of the transfers and container transfers that the server runs. */
+  | { readonly type: 'transfers'; readonly ids: readonly string[] }
   /** A routine question is repeated every few seconds, and content with the latest measurements. */
   | { readonly type: 'health'; readonly isRoutine?: boolean }
   | ({ readonly type: 'ledger' } & LedgerSearch)
@@ -73,6 +87,7 @@ export type Reply =
   | { readonly type: 'sync' }
   | ({ readonly type: 'health' } & HealthAnswer)
   | { readonly type: 'save'; readonly isBusy: boolean }
+  | { readonly type: 'transfers'; readonly runs: readonly RunReport[] }
   | LedgerReply
   | FailedReply
 
@@ -107,6 +122,7 @@ const SEARCH = record<Omit<LedgerSearch, 'matchesItem'> & { isByPlayer: boolean 
   ),
   pattern: { ...field.added(NAME, null), omitsLastNull: true },
   deals: field.TRAILING_FLAG,
+  world: { ...field.added(NAME, null), omitsLastNull: true, omitsUndefined: true },
 })
 /** The fields of a search from `scope` on are sent only if one of them is set. */
 const SCOPE_POSITION = 10
@@ -132,6 +148,9 @@ const INQUIRY = union<Inquiry>({
   pass: variant(PASS, { batch: field.nullable(LINE_BATCH) }),
   'pass-compressed': variant(PASS_COMPRESSED, { batch: LINE_BATCH }),
   save: variant(SAVE, { scope: field.string('inquiry.scope', MAX_KEY_LENGTH) }),
+  transfers: variant(TRANSFERS, {
+    ids: field.list('inquiry.ids', MAX_TRANSFERS_ASKED, field.string('inquiry.id', MAX_KEY_LENGTH)),
+  }),
 })
 
 const AMOUNT: field.Field<bigint> = {
@@ -168,6 +187,17 @@ const SPAN_DETAILS = sequence<Pick<LedgerDetails, 'runs' | 'copies' | 'copiesSin
 })
 const RUNS_POSITION = 6
 
+const ERROR = field.fitted(field.string('reply.error', MAX_ERROR_LENGTH), (text) =>
+  text.slice(0, MAX_ERROR_LENGTH),
+)
+
+const RUN = record<RunReport>('reply.run', {
+  transferId: field.string('reply.id', MAX_KEY_LENGTH),
+  state: field.string('reply.state', MAX_KEY_LENGTH),
+  moved: AMOUNT,
+  error: field.trailing(ERROR),
+})
+
 const REPLY = union<Reply>({
   clock: variant(CLOCK, { wallMs: field.time('reply.time') }),
   sync: variant(SYNC, {}),
@@ -182,11 +212,8 @@ const REPLY = union<Reply>({
   }),
   cut: variant(CUT, LEDGER_CUT),
   pass: variant(PASS, { held: field.nullable(HELD_RUNS) }),
-  failed: variant(FAILED, {
-    error: field.fitted(field.string('reply.error', MAX_ERROR_LENGTH), (text) =>
-      text.slice(0, MAX_ERROR_LENGTH),
-    ),
-  }),
+  failed: variant(FAILED, { error: ERROR }),
+  transfers: variant(TRANSFERS, { runs: field.list('reply.runs', MAX_TRANSFERS_ASKED, RUN) }),
   save: variant(SAVE, { isBusy: field.plain((element) => element !== false) }),
 })
 
@@ -217,7 +244,8 @@ function writeSearch({ groupBy, ...search }: LedgerSearch): WireValue[] {
     groupBy: groupBy && [...new Set(groupBy.map((group) => (group === 'player' ? 'by' : group)))],
     isByPlayer: groupBy?.includes('player') === true,
   })
-  return elements.slice(SCOPE_POSITION).some(Boolean) ? elements : elements.slice(0, SCOPE_POSITION)
+  const isExtended = search.world !== undefined || elements.slice(SCOPE_POSITION).some(Boolean)
+  return isExtended ? elements : elements.slice(0, SCOPE_POSITION)
 }
 
 function readSearch(tuple: WireTuple, start?: number): LedgerSearch {

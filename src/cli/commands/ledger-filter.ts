@@ -7,6 +7,7 @@ import { describeReadings, endOfRange, type Moment, parseMoment } from '../momen
 export interface LedgerFilterOptions {
   readonly item?: string
   readonly storage?: string
+  readonly world?: string
   readonly by?: string
   readonly since?: Moment
   readonly until?: Moment
@@ -17,7 +18,8 @@ export interface LedgerFilterOptions {
 export function addLedgerFilter(command: Command): Command {
   return command
     .option('--item <item>', 'only that item, with all of its variants')
-    .option('--storage <id>', 'only that storage')
+    .option('--storage <id>', 'only the storage with exactly that id')
+    .option('--world <id>', 'the storage of that name in a world; default: the shared one')
     .option('--by <who>', 'only the operations of this actor, as named by the game server')
     .option(
       '--since <time>',
@@ -31,7 +33,7 @@ export function addLedgerFilter(command: Command): Command {
 /** Warns of each time that the person may have meant in this machine's zone. */
 export function ledgerFilterOf(
   { environment, stderr }: CommandContext,
-  { by, exact, item, since, storage, until: end }: LedgerFilterOptions,
+  { by, exact, item, since, storage, until: end, world }: LedgerFilterOptions,
 ) {
   const nowMs = environment.clock.wallMs()
   const until = end && endOfRange(since, end)
@@ -44,7 +46,7 @@ export function ledgerFilterOf(
     stderr.write(
       `warning: the range from ${isoTime(sinceMs)} until ${untilMs === undefined ? 'now' : isoTime(untilMs)} is empty or lies in the future. A date alone means the beginning of that day\n`,
     )
-  return { item, storage, by, since_ms: sinceMs, until_ms: untilMs, loose: !exact }
+  return { item, storage, world, by, since_ms: sinceMs, until_ms: untilMs, loose: !exact }
 }
 
 function moment(text: string): Moment {

@@ -12,6 +12,7 @@ import { UsageError } from '../errors.js'
 import { ItemDisplay } from '../item-display.js'
 import { showAllLedgers, showSums } from '../ledger/all-servers.js'
 import { type Entry, printEntry } from '../ledger/print-entry.js'
+import { hintAtNamesakes } from '../ledger/storage-hint.js'
 import {
   addClientOptions,
   addTimeout,
@@ -127,6 +128,7 @@ async function showLedger(context: CommandContext, options: TimedOptions, query:
     context.stderr.write(
       `${isEmpty ? 'no matching line in' : 'this is'} the ledger of this server alone; --all asks every server\n`,
     )
+  if (isEmpty && !options.json) hintAtNamesakes(context.stderr, query)
   if (entries.length === asked.limit)
     context.stderr.write('older lines are left out: raise --limit, give --until, or page with --all\n')
 }
@@ -144,7 +146,10 @@ async function readFiles(context: CommandContext, options: TimedOptions, query: 
     .then((file) => file && parseConfig(dataDir, file.text))
     .catch(() => undefined)
   const range = { sinceMs: query.since_ms, untilMs: query.until_ms }
-  const filter = checkQuery({ ...query, ...range } as LedgerOptions, { namespace: config?.item_namespace })
+  const world = query.world ?? (query.storage === undefined ? undefined : null)
+  const filter = checkQuery({ ...query, ...range, world } as LedgerOptions, {
+    namespace: config?.item_namespace,
+  })
   const entries: Entry[] = (await collect(await readLedger(disk, dataDir, query.limit, filter))).map(toWire)
   if (options.json) return { entries, display: undefined }
   const display = new ItemDisplay(Object.entries(config?.item_scales ?? {}), config?.item_namespace)

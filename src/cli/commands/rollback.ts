@@ -17,7 +17,7 @@ interface RollbackOptions extends RunOptions, LedgerFilterOptions {
   readonly list?: boolean
 }
 
-const SELECTION = ['by', 'item', 'storage', 'import', 'since', 'until', 'exact', 'wait', 'into']
+const SELECTION = ['by', 'item', 'storage', 'world', 'import', 'since', 'until', 'exact', 'wait', 'into']
 const PROGRESS = { unfinished: 'unfinished', short: 'done, but items were gone', done: 'done' } as const
 
 export function addRollback(

@@ -7,6 +7,7 @@ import { ask, type TimedOptions } from '../commands/common.js'
 import { displayOf, placeName } from '../item-display.js'
 import { printEntry } from './print-entry.js'
 import { reportSources } from './report-sources.js'
+import { hintAtNamesakes } from './storage-hint.js'
 
 type Query = ClientInput<Routes['ledger_mesh']> & { readonly limit: number }
 
@@ -41,6 +42,7 @@ export async function showAllLedgers(
   for (const entry of entries) await printEntry(context, display, entry, entry.server_id.padEnd(width))
   if (entries.every(({ type }) => type === 'gap')) {
     context.stderr.write('no matching line on the servers that answered\n')
+    hintAtNamesakes(context.stderr, query)
     if (mayBeMachine(query.by))
       context.stderr.write(
         "a container's latest moves may be listed only after its next save, whereas --sum counts them at once\n",
@@ -81,6 +83,7 @@ export async function showSums(
     ])
     printTable(stdout, shown(['by', 'storage', 'item', 'deposited', 'withdrawn', 'net']), rows.map(shown))
   }
+  if (total === 0) hintAtNamesakes(stderr, query)
   if (sums.length < total)
     stderr.write(`these are the ${sums.length} largest of ${total} net deposits: raise --limit\n`)
   if (gaps > 0)

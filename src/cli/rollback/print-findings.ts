@@ -34,8 +34,10 @@ const OBSTACLES = {
   data: "the mesh no longer has the item's data",
 } as const
 
-export function describeSelection({ by, item, since_ms, storage, until_ms }: Plan['selection']): string {
-  const names = [by && `by ${by}`, item && `of ${item}`, storage && `in ${storage}`].filter(Boolean)
+export function describeSelection(selection: Plan['selection']): string {
+  const { by, item, since_ms, storage, until_ms, world } = selection
+  const place = storage && `in ${storage}${world ? ` (${world})` : ''}`
+  const names = [by && `by ${by}`, item && `of ${item}`, place].filter(Boolean)
   return `${names.join(' ')} from ${isoTime(since_ms)} until ${isoTime(until_ms)}`
 }
 

@@ -129,10 +129,10 @@ function exitCodeOf(findings: Findings): number {
 
 /** The request as options for a shell, with absolute times, since a relative one moves on. */
 function wordsOf(request: Request, nowMs: number): string {
-  const { by, into, item, loose, resume, since_ms: sinceMs, storage, until_ms: untilMs } = request
+  const { by, into, item, loose, resume, since_ms: sinceMs, storage, until_ms: untilMs, world } = request
   if (resume !== undefined) return `--resume ${resume}`
   const times = { since: isoTime(sinceMs ?? 0), until: isoTime(untilMs ?? nowMs) }
-  const options = Object.entries({ by, storage, item, ...times, into }).flatMap(([name, value]) =>
+  const options = Object.entries({ by, storage, world, item, ...times, into }).flatMap(([name, value]) =>
     value === undefined ? [] : `--${name} ${shellWord(value)}`,
   )
   return [...options, ...(loose ? [] : ['--exact'])].join(' ')

@@ -164,6 +164,8 @@ export interface LedgerFilter {
   readonly pattern?: string | undefined
   readonly matchesItem?: (key: string, definition: string | undefined) => boolean
   readonly storage?: string | undefined
+  /** Makes `storage` name just one, even in a loose search: that of this world, or with the empty text the shared one. */
+  readonly world?: string | undefined
   readonly by?: string | undefined
   /** The key of a scope, which always matches exactly. */
   readonly scope?: string | undefined
@@ -187,7 +189,15 @@ export interface LedgerFilter {
 type SearchedLine = Pick<
   LedgerLine,
   'type' | 'timeMs' | 'item' | 'storage' | 'by' | 'undoes' | 'scopes' | 'partners'
->
+> & { readonly world?: string | undefined }
+
+/** Whether a line or a sum is of a namesake of the one storage that the filter names. */
+export function isOfNamesake(
+  { storage, world = '' }: { readonly storage?: string | undefined; readonly world?: string | undefined },
+  filter: LedgerFilter,
+): boolean {
+  return filter.world !== undefined && (storage !== filter.storage || world !== filter.world)
+}
 
 /** A gap belongs to every time range in which it may hide a line. */
 export function earliestMsOf(entry: SearchedLine | LedgerGap): number {
@@ -205,6 +215,7 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
   if (untilMs !== undefined && earliestMsOf(entry) >= untilMs) return false
   if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
   if (entry.type === 'gap') return filter.definitions === undefined
+  if (isOfNamesake(entry, filter)) return false
   if (entry.partners && !wantsDeals(filter)) return false
   if (filter.definitions && !(entry.definition && filter.definitions.includes(definitionHash(entry.item)!)))
     return false

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { canonicalItemKey, type ItemKey } from '../../base/model/items/item-key.js'
 import type { ItemVocabulary } from '../../base/model/items/item-search.js'
-import { checkStorageId } from '../../base/model/names.js'
+import { checkStorageId, checkWorldId } from '../../base/model/names.js'
 import { type CheckpointScope, scopeKey } from '../checkpoints/scope.js'
 import { checkActor, type LedgerFilter } from './entry.js'
 import { withItemTest } from './item-pattern.js'
@@ -17,8 +17,10 @@ export interface LedgerOptions {
   readonly item?: string | ItemKey
   /** Only lines about items that match this pattern, or hold one that does, as for `MeshNode.holders()`. */
   readonly pattern?: string
-  /** Only lines about this storage. */
+  /** Only lines about the storages with this id, in any world unless `world` is given. */
   readonly storage?: string
+  /** Selects just one `storage`: that of this world, or with null the shared one. Its id then matches exactly, even with `loose`. */
+  readonly world?: string | null
   /** Only lines with exactly this `by`. */
   readonly by?: string
   /** Only lines of operations that named this scope, such as `{ player: 'steve' }`, whatever their `by`. */
@@ -64,10 +66,14 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
   if (typeof loose !== 'boolean') throw new InvalidArgumentError('ledger: loose is true or false')
   const { deals = false } = options
   if (typeof deals !== 'boolean') throw new InvalidArgumentError('ledger: deals is true or false')
+  const { world } = options
+  if (world !== undefined && storage === undefined)
+    throw new InvalidArgumentError('ledger: a world says which storage is meant, so name the storage too')
   const query = {
     item: item === undefined ? undefined : canonicalItemKey(item, vocabulary.namespace),
     pattern: options.pattern,
     storage: storage === undefined ? undefined : checkStorageId(storage),
+    world: world === null ? '' : world === undefined ? undefined : checkWorldId(world),
     by: by === undefined ? undefined : checkActor(by),
     scope: scope === undefined ? undefined : scopeKey(scope),
     sinceMs,

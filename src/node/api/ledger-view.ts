@@ -3,7 +3,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
-import { LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
+import { isOfNamesake, LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { type PageCursor, readCursor } from '../../history/core/page-cursor.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
@@ -35,6 +35,7 @@ const FILTERS = {
   item: true,
   pattern: true,
   storage: true,
+  world: true,
   by: true,
   scope: true,
   sinceMs: true,
@@ -92,7 +93,9 @@ export class LedgerView {
     const query = { ...checkQuery(options, this.#core.vocabulary), limit }
     const { cursor, describe, ledgers } = await this.#askAll(query, options, readCursor(options.before))
     const { entries, next, servers } = mergeLedgers(ledgers, limit, cursor)
-    return { entries: entries.map(jsonSafe), ...describe(servers), next }
+    // A server of 0.10.0 ignores the world. Its lines are dropped only here, so that the cursor moves past them.
+    const wanted = entries.filter((entry) => entry.type === 'gap' || !isOfNamesake(entry, query))
+    return { entries: wanted.map(jsonSafe), ...describe(servers), next }
   }
 
   /**
@@ -108,15 +111,17 @@ export class LedgerView {
     if (!(Number.isSafeInteger(offset) && offset >= 0))
       throw new InvalidArgumentError('ledger: offset is a whole number')
     const groupBy = [...new Set(asked)]
+    const query = checkQuery(options, this.#core.vocabulary)
     const search = {
-      ...checkQuery(options, this.#core.vocabulary),
+      ...query,
       limit: MAX_LINES_ASKED,
-      groupBy,
+      // A server of 0.10.0 ignores the world, so its sums must say which storage they are of.
+      groupBy: query.world === undefined ? groupBy : [...new Set([...groupBy, 'storage' as const])],
       withUndos: true,
     }
     const { describe, ledgers } = await this.#askAll(search, options)
     const { environment, itemNames } = this.#core
-    const { sums, ...rest } = await mergeSums(environment, ledgers, groupBy, (item) =>
+    const { sums, ...rest } = await mergeSums(environment, ledgers, { ...query, groupBy }, (item) =>
       itemNames.current(item),
     )
     const page = sums.slice(offset, offset + limit)

@@ -86,7 +86,7 @@ export class LedgerReading {
     if (!(await this.walk({ ...search, item, sinceMs }, this.withKnownOutcome(ledger.add)))) return undefined
     await inSlices(this.parts.core.environment, ledger.undos(), ledger.addUndo)
     const range = ledger.tradeRange()
-    const neighbours = { ...search, ...range, item: undefined, storage: undefined }
+    const neighbours = { ...search, ...range, item: undefined, storage: undefined, world: undefined }
     if (range) await this.walk(neighbours, ledger.addNeighbour)
     if (
       copies.some(

@@ -35,9 +35,9 @@ export class PlanRecords {
     return this.read('plan')
   }
 
-  rows({ into, worlds }: Plan, batch: number): Row[] | undefined {
-    const world = worlds[batch] || undefined
-    return this.read<StoredRow[]>(rowsName(batch, into))?.map(
+  rows(plan: Plan, batch: number): Row[] | undefined {
+    const world = plan.worlds[batch] || undefined
+    return this.read<StoredRow[]>(rowsName(plan, batch))?.map(
       ([storage, item, change, sinceMs, paidFirst]) => ({
         storage,
         world,
@@ -76,14 +76,14 @@ export class PlanRecords {
     for (const record of this.recordsOf('plan', plan)) this.writes.write([], [record], this.by)
   }
 
-  writeRows({ into }: Plan, batch: number, rows: readonly Row[]): void {
+  writeRows(plan: Plan, batch: number, rows: readonly Row[]): void {
     const stored = rows.map(
       ({ storage, item, change, sinceMs, paidFirst }): StoredRow =>
         paidFirst === undefined
           ? [storage, item, `${change}`, sinceMs]
           : [storage, item, `${change}`, sinceMs, `${paidFirst}`],
     )
-    for (const record of this.recordsOf(rowsName(batch, into), stored))
+    for (const record of this.recordsOf(rowsName(plan, batch), stored))
       this.writes.write([], [record], this.by)
   }
 
@@ -132,8 +132,12 @@ export function begunRollbacks(node: MeshNode, nowMs: number): string[] {
   return ids
 }
 
-/** An earlier version would put items into the storage that it has failed to take, so it must not find such rows. */
-function rowsName(batch: number, into: string | undefined): string {
+/**
+ * An earlier version must not find rows that it would misapply. It would put items into the storage that it has failed to take, or
+ * extend the plan for one storage to its namesakes.
+ */
+function rowsName({ into, selection }: Plan, batch: number): string {
+  if (selection.world !== undefined) return `one-storage-rows-${batch}`
   return `${into === undefined ? 'rows' : 'salvaging-rows'}-${batch}`
 }
 

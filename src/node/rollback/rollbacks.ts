@@ -22,7 +22,7 @@ type Named = { readonly resume: string } | { readonly undo: string }
 
 /** Selects operations in the ledgers, or names a recorded rollback. */
 export type RollbackRequest =
-  | (Pick<LedgerOptions, 'by' | 'storage' | 'item' | 'loose' | 'sinceMs' | 'untilMs'> & {
+  | (Pick<LedgerOptions, 'by' | 'storage' | 'world' | 'item' | 'loose' | 'sinceMs' | 'untilMs'> & {
       /** The storage that gets the items which would otherwise be destroyed. */
       readonly into?: string
     })
@@ -92,6 +92,7 @@ export class Rollbacks {
       sinceMs = 0,
       storage,
       untilMs,
+      world,
     } = checkQuery(options, { namespace: this.core.config.itemNamespace })
     if (by === undefined && item === undefined && storage === undefined)
       throw new InvalidArgumentError('a rollback needs an actor, an import, a storage or an item')
@@ -101,6 +102,7 @@ export class Rollbacks {
     return {
       by,
       storage,
+      ...(world !== undefined && { world }),
       item,
       loose,
       sinceMs: Math.max(0, Math.floor(sinceMs), nowMs - ROLLBACK_REACH_MS),

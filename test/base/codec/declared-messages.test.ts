@@ -278,7 +278,7 @@ t.test('the checks of deposits keep their bytes', async (t) => {
 })
 
 t.test('the tuples of earlier and later releases are read, and malformed ones are refused', async (t) => {
-  const search = { ...SEARCH, deals: true }
+  const search = { ...SEARCH, deals: true, world: 'nether' }
   const tuple = inquiryToTuple(1, search)
   t.strictSame(inquiryFromTuple([...tuple, 'later'])?.inquiry, search)
   t.strictSame(inquiryFromTuple(tuple.slice(0, 9))?.inquiry, {

@@ -152,8 +152,9 @@ export function effectOf(plan: Plan, state: PlanState): EarlierPlan['effect'] {
  * recognised by its names alone. Items that were gone are tried again only if the time ranges are close.
  */
 export function isResumedBy(asked: Selection, plan: Plan, state: PlanState): boolean {
-  const { by, item, sinceMs, storage, untilMs } = plan.selection
+  const { by, item, sinceMs, storage, untilMs, world } = plan.selection
   if (state.isUndone || by !== asked.by || item !== asked.item || storage !== asked.storage) return false
+  if (world !== asked.world) return false
   const progress = progressOf(plan, state)
   return (
     progress === 'unfinished' ||

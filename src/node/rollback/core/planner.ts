@@ -17,6 +17,8 @@ export const ROLLBACK_BY = 'rollback:'
 export interface Selection {
   readonly by?: string | undefined
   readonly storage?: string | undefined
+  /** See `LedgerFilter.world`. */
+  readonly world?: string | undefined
   readonly item?: string | undefined
   readonly loose: boolean
   readonly sinceMs: number
