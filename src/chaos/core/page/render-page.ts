@@ -75,7 +75,7 @@ ${lane('ms', 'latency of successful operations over time')}
 <h2>Checks</h2>
 <ul class="checks">${checks.map(checkItem).join('\n')}</ul>
 <h2>Faults (${faults.length})</h2>
-<ol>${faults.map(({ title: name, start, effects }, index) => `<li><button data-fault="${index}">${escapeHtml(`${seconds(start)} ${name} (${effects.join(', ') || 'no effect seen'})`)}</button></li>`).join('\n')}</ol>
+<ol>${faults.map(({ title: name, start, end, effects }, index) => `<li><button data-fault="${index}">${escapeHtml(`${seconds(start)} to ${seconds(end)}: ${name} (${effects.join(', ') || 'no effect seen'})`)}</button></li>`).join('\n')}</ol>
 </aside>
 </main>
 <script type="application/json" id="data">${dataOf(history)}</script>
