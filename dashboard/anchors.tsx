@@ -1,81 +1,74 @@
 import type { JSX } from 'preact'
+import { changeFilter, link, type Query, searchIn } from './address.js'
 import { type Given, usePoll } from './api.js'
-import { ItemName, MixedUnits } from './items.js'
-import { count, Loaded, Name, Pager, StorageLink, Table, usePages } from './parts.js'
+import { Pager, usePages } from './pages.js'
+import { Loaded, Name, Search, Table } from './parts.js'
+import { AnchorStorage, ContainerTransfers, positionText, Transfers } from './transfers.js'
 
-/** Only the server that runs a transfer knows how it fares. */
-function describeState({ enabled, owner, state }: Given<'transfers_page'>['transfers'][number]): string {
-  if (!enabled) return 'disabled'
-  return state ?? (owner === null ? 'waits for a server' : `known only to ${owner}`)
-}
+const FIELDS = { storage: 'Storage', world: 'World', position: 'Position' } as const
 
-export function AnchorsView(): JSX.Element {
-  const [anchorPages, transferPages] = [usePages(), usePages()]
+export function AnchorsView({ place }: { readonly place: URLSearchParams }): JSX.Element {
+  const search = searchIn(place, [...Object.keys(FIELDS), 'anchor'])
+  // A new question gets new tables, which show no answer to the old one.
+  const key = JSON.stringify(search)
   return (
     <>
       <section class="wide">
-        <h2>Anchors</h2>
-        <Loaded polled={usePoll<Given<'anchors_page'>>('anchor-pages', { after: anchorPages.after }, 2_000)}>
-          {({ anchors, next }) => (
-            <>
-              <Table
-                label="Anchors"
-                rows={anchors}
-                empty="There is no anchor."
-                columns={[
-                  [
-                    'Storage',
-                    ({ own_world, storage, world }) => (
-                      <StorageLink storage={storage} world={own_world ? world : null} />
-                    ),
-                  ],
-                  ['World', ({ world }) => <Name text={world} />],
-                  ['Position', ({ position: { x, y, z } }) => `${x}, ${y}, ${z}`],
-                  ['Made on', ({ created_by }) => created_by],
-                  ['Id', ({ id }) => <code>{id}</code>],
-                ]}
-              />
-              <Pager next={next} pages={anchorPages} />
-            </>
+        <h2>
+          Anchors <span class="dim">and the transfers at them</span>
+        </h2>
+        <div class="controls">
+          {Object.entries(FIELDS).map(([field, label]) => (
+            <Search key={field} label={label} field={field} />
+          ))}
+          {search.anchor && (
+            <button type="button" onClick={() => changeFilter({ anchor: null })}>
+              Show all anchors
+            </button>
           )}
-        </Loaded>
+        </div>
+        <Anchors key={key} search={search} />
       </section>
       <section class="wide">
-        <h2>Transfers</h2>
-        <Loaded
-          polled={usePoll<Given<'transfers_page'>>('transfer-pages', { after: transferPages.after }, 2_000)}
-        >
-          {({ next, transfers }) => (
-            <>
-              <Table
-                label="Transfers"
-                rows={transfers}
-                empty="There is no transfer."
-                columns={[
-                  ['From', ({ from, from_storage }) => <Name text={from_storage ?? from} />],
-                  ['To', ({ to, to_storage }) => <Name text={to_storage ?? to} />],
-                  [
-                    'Items',
-                    ({ items }) =>
-                      items.length === 0
-                        ? 'all'
-                        : items.map((item) => (
-                            <div key={item}>
-                              <ItemName of={{ item }} />
-                            </div>
-                          )),
-                  ],
-                  ['Runs on', ({ owner }) => owner ?? 'no server'],
-                  ['State', describeState],
-                  ['Moved here', ({ moved }) => moved !== null && count(moved), 'number'],
-                ]}
-              />
-              {transfers.length > 0 && <MixedUnits />}
-              <Pager next={next} pages={transferPages} />
-            </>
-          )}
-        </Loaded>
+        <h2>Transfers between anchors</h2>
+        <Transfers key={key} search={search} />
+      </section>
+      <section class="wide">
+        <h2>Transfers of containers</h2>
+        <ContainerTransfers key={key} search={search} />
       </section>
     </>
+  )
+}
+
+function Anchors({ search }: { readonly search: Query }): JSX.Element {
+  const pages = usePages()
+  return (
+    <Loaded polled={usePoll<Given<'anchors_page'>>('anchor-pages', { ...search, after: pages.after }, 2_000)}>
+      {({ anchors, next }) => (
+        <>
+          <Table
+            label="Anchors"
+            rows={anchors}
+            empty="There is no such anchor."
+            columns={[
+              ['Storage', (anchor) => <AnchorStorage anchor={anchor} />],
+              ['World', ({ world }) => <Name text={world} />],
+              ['Position', ({ position }) => <span class="whole">{positionText(position)}</span>],
+              ['Made on', ({ created_by }) => created_by],
+              [
+                'Id',
+                ({ id }) => (
+                  <a href={link({ view: 'anchors', anchor: id })}>
+                    <code>{id}</code>
+                  </a>
+                ),
+              ],
+            ]}
+          />
+          <Pager next={next} pages={pages} />
+        </>
+      )}
+    </Loaded>
   )
 }

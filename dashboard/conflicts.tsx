@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { type Given, usePoll } from './api.js'
-import { Amount, ItemName } from './items.js'
-import { count, Loaded, Name, StorageLink, Table, time } from './parts.js'
+import { Amount, ItemLink, ItemName } from './items.js'
+import { ActorLink, count, Loaded, Name, StorageLink, Table, time } from './parts.js'
 
 type Cases = Given<'attention'>['conflicts']
 
@@ -73,9 +73,9 @@ function Withdrawals({
         empty="None is open."
         columns={[
           ['Made', ({ made_at_ms }) => time(made_at_ms)],
-          ['Who', ({ by }) => <Name text={by} />],
+          ['Who', ({ by }) => by && <ActorLink by={by} />],
           ['Amount', (row) => <Amount of={row} value={row.amount} />, 'number'],
-          ['Item', (row) => <ItemName of={row} />],
+          ['Item', (row) => <ItemLink of={row} />],
           ['Storage', ({ storage }) => <Name text={storage} />],
           ['Id', ({ id }) => <code>{id}</code>],
         ]}

@@ -1,18 +1,19 @@
 import type { ComponentChildren, JSX } from 'preact'
-import { type Given, type Query, usePoll } from './api.js'
-import { Amount, ItemName } from './items.js'
+import { link, type Query } from './address.js'
+import { type Given, usePoll } from './api.js'
+import { Amount, ItemLink, ItemName } from './items.js'
+import { Pager, usePages } from './pages.js'
 import {
+  ActorLink,
+  ActorLinks,
   type Column,
   count,
   Loaded,
-  link,
   Name,
-  Pager,
   Player,
   StorageLink,
   Table,
   time,
-  usePages,
   Warnings,
 } from './parts.js'
 
@@ -25,7 +26,8 @@ const PAGE = 50
 const ASKED = { loose: true, limit: PAGE, timeout_ms: 2_000 }
 const SHORTFALLS_SHOWN = 10
 const SUM_MS = 15_000
-const NOTHING = 'No matching line on the servers that answered. Names must be complete, in any case.'
+const NOTHING =
+  'No matching line on the servers that answered. Names must be complete. A storage needs its exact id, and its world unless it is shared.'
 
 export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Element {
   const pages = usePages()
@@ -48,10 +50,10 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
             columns={[
               ['Time', ({ time_ms }) => time(time_ms)],
               ['Server', ({ server_id }) => server_id],
-              ['Who', ofLine(({ by }) => by !== null && <Name text={by} />)],
+              ['Who', ofLine(({ by }) => by !== null && <ActorLink by={by} />)],
               ['What', describeEntry],
               ['Amount', ofLine((line) => <Amount of={line} value={line.amount} />), 'number'],
-              ['Item', ofLine((line) => <ItemName of={line} />)],
+              ['Item', ofLine((line) => <ItemLink of={line} />)],
               ['Storage', ofLine((line) => line.storage !== '' && <StorageLink {...line} />)],
             ]}
           />
@@ -77,15 +79,15 @@ export function HistorySums({
     { ...filter, ...ASKED, timeout_ms: SUM_MS, group_by: groupBy.replace('by', 'player'), offset },
     5_000,
   )
-  const linesOf = ({ by, item, storage }: Sum) =>
+  const linesOf = ({ by, item, storage, world }: Sum) =>
     link({
       view: 'history',
       ...filter,
       item,
       ...(by !== null && { by }),
-      ...(storage !== null && { storage }),
+      ...(storage !== null && { storage, world }),
     })
-  const player: Column<Sum> = ['Who', ({ by }) => <Player by={by} />]
+  const player: Column<Sum> = ['Who', ({ by }) => (by === null ? <Player by={by} /> : <ActorLink by={by} />)]
   const place: Column<Sum> = [
     'Storage',
     ({ storage, world }) => <StorageLink storage={storage!} world={world} />,
@@ -143,16 +145,39 @@ export function describeEntry(entry: Entry): JSX.Element | string {
   if (entry.type === 'gap') return <span class="warning">lines are missing ({entry.reason})</span>
   const { code, kind, outcome, type, undoes } = entry
   if (entry.partners) {
-    const deal = `${type === 'deposit' ? 'got' : 'gave'} in a deal with ${entry.partners.join(', ')}`
-    return <Name text={outcome === 'undone' ? `undone: ${deal}` : deal} />
+    const deal = `${outcome === 'undone' ? 'undone: ' : ''}${type === 'deposit' ? 'got' : 'gave'}`
+    return (
+      <>
+        {deal} in a deal with <ActorLinks names={entry.partners} />
+      </>
+    )
   }
-  const undo = undoes && `undoes an operation${undoes.by === null ? '' : ` of ${undoes.by}`}`
   const scopes = entry.scopes?.filter((scope) => scope !== entry.by && scope !== undoes?.by) ?? []
   const parts =
     outcome === 'restored'
       ? [`${type === 'deposit' ? 'created' : 'removed'} by a restore`]
-      : [type, kind === 'provisional' && kind, outcome !== 'durable' && outcome, code, undo]
-  if (entry.operator) parts.push(`moved by ${entry.operator}`)
-  if (scopes.length > 0) parts.push(`for ${scopes.join(', ')}`)
-  return <Name text={parts.filter(Boolean).join(', ')} />
+      : [
+          type,
+          kind === 'provisional' && kind,
+          outcome !== 'durable' && outcome,
+          code,
+          undoes && 'undoes an operation',
+        ]
+  return (
+    <>
+      <Name text={parts.filter(Boolean).join(', ')} />
+      {outcome !== 'restored' && undoes?.by && (
+        <>
+          {' of '}
+          <ActorLink by={undoes.by} />
+        </>
+      )}
+      {entry.operator && <Name text={`, moved by ${entry.operator}`} />}
+      {scopes.length > 0 && (
+        <>
+          , for <ActorLinks names={scopes} />
+        </>
+      )}
+    </>
+  )
 }

@@ -1,9 +1,9 @@
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { changeFilter, searchIn } from './address.js'
 import { HistoryLines, HistorySums } from './history-tables.js'
 import { Choice, Search } from './parts.js'
 
-const FIELDS = { by: 'Player', item: 'Item', storage: 'Storage' } as const
+const FIELDS = { by: 'Player', item: 'Item', storage: 'Storage', world: 'Its world' } as const
 const ENDS = { since_ms: 'From', until_ms: 'Before' } as const
 const PERIODS = { 'Last hour': 3_600_000, 'Last day': 86_400_000, 'Any time': undefined } as const
 /** The keys of the sums list what they are kept apart by. */
@@ -16,11 +16,9 @@ const SHOWN = {
 } as const
 
 export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX.Element {
-  const [filter, setFilter] = useState<Readonly<Record<string, string>>>(() =>
-    Object.fromEntries(Object.keys({ ...FIELDS, ...ENDS }).map((field) => [field, place.get(field) ?? ''])),
-  )
-  const [shown, setShown] = useState(Object.keys(SHOWN).find((name) => name === place.get('show')) ?? 'lines')
-  // A new question gets a new table, which begins on its first page and shows no answer to the old one.
+  const filter = searchIn(place, Object.keys({ ...FIELDS, ...ENDS }))
+  const shown = Object.keys(SHOWN).find((name) => name === place.get('show')) ?? 'lines'
+  // A new question gets a new table, which shows no answer to the old one.
   const key = JSON.stringify([filter, shown])
   return (
     <section class="wide">
@@ -29,14 +27,9 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
       </h2>
       <div class="controls">
         {Object.entries(FIELDS).map(([field, label]) => (
-          <Search
-            key={field}
-            label={label}
-            value={filter[field]!}
-            onChange={(text) => setFilter({ ...filter, [field]: text })}
-          />
+          <Search key={field} label={label} field={field} />
         ))}
-        <Choice label="Show" options={SHOWN} value={shown} onChange={setShown} />
+        <Choice label="Show" options={SHOWN} value={shown} field="show" />
       </div>
       <div class="controls">
         {Object.entries(ENDS).map(([field, label]) => (
@@ -46,7 +39,7 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
               type="datetime-local"
               value={localText(filter[field]!)}
               onChange={({ currentTarget: { value } }) =>
-                setFilter({ ...filter, [field]: value && String(new Date(value).getTime()) })
+                changeFilter({ [field]: value && new Date(value).getTime() }, field)
               }
             />
           </label>
@@ -56,9 +49,7 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
           <button
             key={label}
             type="button"
-            onClick={() =>
-              setFilter({ ...filter, since_ms: ms ? String(Date.now() - ms) : '', until_ms: '' })
-            }
+            onClick={() => changeFilter({ since_ms: ms && Date.now() - ms, until_ms: null })}
           >
             {label}
           </button>

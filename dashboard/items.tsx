@@ -1,5 +1,6 @@
 import { createContext, type JSX } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
+import { link } from './address.js'
 import { type Given, request } from './api.js'
 import { count, Name } from './parts.js'
 
@@ -42,6 +43,15 @@ export function ItemName({ of: { item, label = null } }: OfItem): JSX.Element {
     <Name text={item} />
   ) : (
     <LargeItem key={item} item={item} hash={hash} label={label} />
+  )
+}
+
+/** Leads to the supply of the item's id. */
+export function ItemLink({ of }: OfItem): JSX.Element {
+  return (
+    <a href={link({ view: 'supply', item: of.item.replace(/[{#].*/s, '') })}>
+      <ItemName of={of} />
+    </a>
   )
 }
 

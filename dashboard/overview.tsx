@@ -2,7 +2,8 @@ import type { JSX } from 'preact'
 import type { Given } from './api.js'
 import { MixedUnits } from './items.js'
 import { fitsRing, MeshMap } from './mesh-map.js'
-import { count, Pager, pageOf, Table, usePages } from './parts.js'
+import { Pager, pageOf, usePages } from './pages.js'
+import { ActorLinks, count, Table } from './parts.js'
 import { RateChart } from './rate-chart.js'
 import { isTroubled, statusOf, toneOf } from './server-state.js'
 
@@ -129,9 +130,12 @@ function FailingSaves({ sessions }: { readonly sessions: NonNullable<Overview['s
           ['Server', ({ server_id }) => <span class="whole">{server_id}</span>],
           [
             'Whose',
-            ({ failing, failing_scopes: scopes }) =>
-              scopes.join(', ') +
-              (failing > scopes.length ? ` and ${count(failing - scopes.length)} more` : ''),
+            ({ failing, failing_scopes: scopes }) => (
+              <>
+                <ActorLinks names={scopes} />
+                {failing > scopes.length && ` and ${count(failing - scopes.length)} more`}
+              </>
+            ),
           ],
           ['Sessions', ({ failing }) => count(failing), 'number'],
         ]}

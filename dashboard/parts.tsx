@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import { type Polled, type Query, queryText } from './api.js'
+import { changeFilter, link, usePlace } from './address.js'
+import type { Polled } from './api.js'
 
 export const count = (value: string | number | bigint): string => BigInt(value).toLocaleString('en-US')
 
@@ -17,12 +17,16 @@ export function zoneOffset(ms: number): string {
   return `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`
 }
 
-export const link = (query: Query): string => `#${queryText(query)}`
+/** An emoji is matched whole, because the joiners and tags within one are not invisible. The compiler's target lacks the flag. */
+// biome-ignore lint/complexity/useRegexLiterals: see above
+const EMOJI_OR_INVISIBLE = new RegExp('(\\p{RGI_Emoji})|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]', 'gv')
+const PLAYER_PREFIX = 'player:'
 
 /** Text that players have chosen. Invisible characters are spelt out, and its direction cannot affect its neighbours. */
 export function Name({ text }: { readonly text: string | null | undefined }): JSX.Element {
-  const escaped = (found: string) => `\\u{${found.codePointAt(0)!.toString(16)}}`
-  return <bdi>{text?.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escaped)}</bdi>
+  const escaped = (found: string, emoji: string | undefined) =>
+    emoji ?? `\\u{${found.codePointAt(0)!.toString(16)}}`
+  return <bdi>{text?.replace(EMOJI_OR_INVISIBLE, escaped)}</bdi>
 }
 
 /** Shows the commands in a message as code. */
@@ -40,6 +44,33 @@ export function Message({ text }: { readonly text: string }): JSX.Element {
 
 export function Player({ by }: { readonly by: string | null }): JSX.Element {
   return by === null ? <i>no name</i> : <Name text={by} />
+}
+
+/** The id of the player that an actor or a scope stands for, if it is one. */
+export const playerIn = (name: string): string | undefined =>
+  name.startsWith(PLAYER_PREFIX) ? name.slice(PLAYER_PREFIX.length) : undefined
+
+/** Leads to a player's page, or to the history of any other actor. */
+export function ActorLink({ by }: { readonly by: string }): JSX.Element {
+  const player = playerIn(by)
+  return (
+    <a href={link(player ? { view: 'player', player } : { view: 'history', by })}>
+      <Name text={by} />
+    </a>
+  )
+}
+
+export function ActorLinks({ names }: { readonly names: readonly string[] }): JSX.Element {
+  return (
+    <>
+      {names.map((by, index) => (
+        <span key={by}>
+          {index > 0 && ', '}
+          <ActorLink by={by} />
+        </span>
+      ))}
+    </>
+  )
 }
 
 export function StorageLink(place: {
@@ -109,18 +140,15 @@ export function Loaded<Answer>(props: {
   )
 }
 
-export function Search(props: {
-  readonly label: string
-  readonly value: string
-  readonly onChange: (value: string) => void
-}): JSX.Element {
+/** Edits one field of the address. */
+export function Search({ field, label }: { readonly field: string; readonly label: string }): JSX.Element {
   return (
     <label>
-      {props.label}
+      {label}
       <input
         type="search"
-        value={props.value}
-        onInput={({ currentTarget }) => props.onChange(currentTarget.value)}
+        value={usePlace().get(field) ?? ''}
+        onInput={({ currentTarget }) => changeFilter({ [field]: currentTarget.value }, field)}
       />
     </label>
   )
@@ -129,13 +157,16 @@ export function Search(props: {
 export function Choice(props: {
   readonly label: string
   readonly options: Readonly<Record<string, string>>
+  readonly field: string
   readonly value: string
-  readonly onChange: (value: string) => void
 }): JSX.Element {
   return (
     <label>
       {props.label}
-      <select value={props.value} onChange={({ currentTarget }) => props.onChange(currentTarget.value)}>
+      <select
+        value={props.value}
+        onChange={({ currentTarget }) => changeFilter({ [props.field]: currentTarget.value })}
+      >
         {Object.entries(props.options).map(([value, title]) => (
           <option key={value} value={value}>
             {title}
@@ -159,47 +190,5 @@ export function Warnings({ texts }: { readonly texts: readonly (string | false)[
           ),
       )}
     </>
-  )
-}
-
-export interface Pages {
-  readonly after: string | undefined
-  readonly cursors: readonly string[]
-  readonly go: (cursors: readonly string[]) => void
-}
-
-/** The cursors of the pages before this one, which are the way back. */
-export function usePages(): Pages {
-  const [cursors, go] = useState<readonly string[]>([])
-  return { after: cursors.at(-1), cursors, go }
-}
-
-/** Pages through rows that the page already has. */
-export function pageOf<Row>(all: readonly Row[], { cursors }: Pages, size: number) {
-  const end = (cursors.length + 1) * size
-  return { rows: all.slice(end - size, end), next: end < all.length ? String(end) : null }
-}
-
-/** The buttons are never really disabled, because that would drop the keyboard's focus on the last page. */
-export function Pager({
-  next,
-  pages,
-}: {
-  readonly next: string | null
-  readonly pages: Pages
-}): JSX.Element | null {
-  const { after, cursors, go } = pages
-  if (next === null && cursors.length === 0) return null
-  const hasNext = next !== null && next !== after
-  return (
-    <div class="controls">
-      <button type="button" aria-disabled={cursors.length === 0} onClick={() => go(cursors.slice(0, -1))}>
-        Previous
-      </button>
-      <button type="button" aria-disabled={!hasNext} onClick={() => hasNext && go([...cursors, next])}>
-        Next
-      </button>
-      <p class="dim">Page {cursors.length + 1}</p>
-    </div>
   )
 }

@@ -1,9 +1,20 @@
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { link } from './address.js'
 import { type Given, usePoll } from './api.js'
 import { describeEntry } from './history-tables.js'
-import { Amount, ItemName } from './items.js'
-import { type Column, Loaded, link, Name, Search, StorageLink, Table, time, Warnings } from './parts.js'
+import { Amount, ItemLink, ItemName } from './items.js'
+import {
+  ActorLink,
+  type Column,
+  Loaded,
+  Name,
+  playerIn,
+  StorageLink,
+  Table,
+  time,
+  Warnings,
+} from './parts.js'
 
 type Page = Given<'player'>
 type Held = Page['items'][number]
@@ -13,21 +24,33 @@ const REASONS = { logout: 'logout', play: 'during play', restore: 'before a rest
 
 export function PlayerView({ place }: { readonly place: URLSearchParams }): JSX.Element {
   const player = place.get('player') ?? ''
-  const [typed, setTyped] = useState(player)
-  const show = (event: Event) => {
-    event.preventDefault()
-    location.hash = link({ view: 'player', player: typed })
-  }
   return (
     <>
       <section class="wide">
-        <form class="controls" onSubmit={show}>
-          <Search label="Player's exact id" value={typed} onChange={setTyped} />
-          <button type="submit">Show</button>
-        </form>
+        <PlayerForm player={player} />
       </section>
-      {player !== '' && <PlayerPage player={player} />}
+      {player !== '' && <PlayerPage key={player} player={player} />}
     </>
+  )
+}
+
+/** Takes an id also as the history shows it. */
+function PlayerForm({ player }: { readonly player: string }): JSX.Element {
+  const [typed, setTyped] = useState(player)
+  useEffect(() => setTyped(player), [player])
+  const show = (event: Event) => {
+    event.preventDefault()
+    const name = typed.trim()
+    location.hash = link({ view: 'player', player: name === player ? name : (playerIn(name) ?? name) })
+  }
+  return (
+    <form class="controls" onSubmit={show}>
+      <label>
+        Player's exact id
+        <input type="search" value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
+      </label>
+      <button type="submit">Show</button>
+    </form>
   )
 }
 
@@ -146,9 +169,9 @@ function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page,
           ['Server', ({ server_id }) => server_id],
           ['What', (move) => describeEntry({ ...move, scopes: null })],
           ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
-          ['Item', (move) => <ItemName of={move} />],
+          ['Item', (move) => <ItemLink of={move} />],
           ['Storage', (move) => move.storage !== '' && <StorageLink {...move} />],
-          ['Who', ({ by }) => by !== null && <Name text={by} />],
+          ['Who', ({ by }) => by !== null && <ActorLink by={by} />],
         ]}
       />
     </section>
@@ -158,7 +181,7 @@ function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page,
 function columnsOf(rows: readonly Held[], isChange = false): Column<Held>[] {
   const container: Column<Held> = ['Container', ({ by }) => <Name text={by} />]
   return [
-    ['Item', (row) => <ItemName of={row} />],
+    ['Item', (row) => <ItemLink of={row} />],
     ...(rows.some(({ by }) => by !== null) ? [container] : []),
     ['Amount', (row) => <Amount of={row} value={row.amount} isChange={isChange} />, 'number'],
   ]

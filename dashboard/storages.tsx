@@ -1,18 +1,15 @@
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { link, searchIn, usePlace } from './address.js'
 import { type Given, usePoll } from './api.js'
 import { Amount, ItemName, MixedUnits } from './items.js'
-import { count, Loaded, link, Name, Pager, Search, StorageLink, Table, usePages } from './parts.js'
+import { Pager, usePages } from './pages.js'
+import { count, Loaded, Name, Search, StorageLink, Table } from './parts.js'
 
 export function StoragesView({ place }: { readonly place: URLSearchParams }): JSX.Element {
-  const [search, setSearch] = useState('')
+  const { search } = searchIn(place, ['search'])
   const pages = usePages()
   const polled = usePoll<Given<'storages_page'>>('storage-pages', { search, after: pages.after }, 2_000)
   const [storage, world] = [place.get('storage'), place.get('world')]
-  const change = (text: string) => {
-    setSearch(text)
-    pages.go([])
-  }
   return (
     <>
       {storage !== null && <StorageItems key={`${storage}\n${world}`} storage={storage} world={world} />}
@@ -21,7 +18,7 @@ export function StoragesView({ place }: { readonly place: URLSearchParams }): JS
           Storages <span class="dim">{polled.answer && count(polled.answer.total)}</span>
         </h2>
         <div class="controls">
-          <Search label="Search storages" value={search} onChange={change} />
+          <Search label="Search storages" field="search" />
         </div>
         <Loaded polled={polled}>
           {({ next, storages }) => (
@@ -57,24 +54,23 @@ function StorageItems({
   readonly storage: string
   readonly world: string | null
 }): JSX.Element {
-  const [search, setSearch] = useState('')
-  const pages = usePages()
+  const { item: search } = searchIn(usePlace(), ['item'])
+  const pages = usePages('items')
   const path = `storages/${encodeURIComponent(storage)}/rights`
   const polled = usePoll<Given<'storage_rights'>>(path, { world, search, after: pages.after }, 1_000)
-  const change = (text: string) => {
-    setSearch(text)
-    pages.go([])
-  }
   return (
     <section class="wide">
       <h2>
         <Name text={world ? `${storage} (${world})` : storage} />{' '}
-        <a class="dim" href={link({ view: 'history', storage })}>
+        <a class="dim" href={link({ view: 'history', storage, world })}>
           history
+        </a>{' '}
+        <a class="dim" href={link({ view: 'anchors', storage, world })}>
+          anchors
         </a>
       </h2>
       <div class="controls">
-        <Search label="Search items" value={search} onChange={change} />
+        <Search label="Search items" field="item" />
       </div>
       <Loaded polled={polled}>
         {({ items, next }) => (
@@ -87,7 +83,7 @@ function StorageItems({
                 [
                   'Item',
                   (row) => (
-                    <a href={link({ view: 'history', storage, item: row.item })}>
+                    <a href={link({ view: 'history', storage, world, item: row.item })}>
                       <ItemName of={row} />
                     </a>
                   ),

@@ -1,20 +1,8 @@
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import { type Given, type Query, usePoll } from './api.js'
+import { link, type Query, searchIn } from './address.js'
+import { type Given, usePoll } from './api.js'
 import { Amount } from './items.js'
-import {
-  Choice,
-  count,
-  Loaded,
-  link,
-  Name,
-  Player,
-  Search,
-  StorageLink,
-  Table,
-  time,
-  Warnings,
-} from './parts.js'
+import { Choice, count, Loaded, Name, Player, Search, StorageLink, Table, time, Warnings } from './parts.js'
 
 type Item = Given<'supply'>['items'][number]
 type Period = keyof typeof PERIODS_MS
@@ -24,8 +12,8 @@ const PERIODS_MS = { hour: 3_600_000, day: 86_400_000 } as const
 const ORDERS = { hour: 'Growth in the last hour', day: 'Growth in the last day', total: 'Total' } as const
 
 export function SupplyView({ place }: { readonly place: URLSearchParams }): JSX.Element {
-  const [search, setSearch] = useState('')
-  const [sort, setSort] = useState(Object.keys(ORDERS).find((name) => name === place.get('sort')) ?? 'hour')
+  const { search } = searchIn(place, ['search'])
+  const sort = Object.keys(ORDERS).find((name) => name === place.get('sort')) ?? 'hour'
   const item = place.get('item')
   return (
     <section class="wide">
@@ -33,11 +21,11 @@ export function SupplyView({ place }: { readonly place: URLSearchParams }): JSX.
         Supply <span class="dim">of each item, with all its variants</span>
       </h2>
       <div class="controls">
-        {item === null && <Search label="Search items" value={search} onChange={setSearch} />}
-        <Choice label="Order" options={ORDERS} value={sort} onChange={setSort} />
+        {item === null && <Search label="Search items" field="search" />}
+        <Choice label="Order" options={ORDERS} value={sort} field="sort" />
       </div>
       <Supply
-        key={`${sort} ${search}`}
+        key={`${sort} ${search} ${item}`}
         query={{ item, search, sort, limit: LIMIT }}
         period={sort === 'day' ? 'day' : 'hour'}
       />

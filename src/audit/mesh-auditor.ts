@@ -45,7 +45,7 @@ export interface AuditProgress {
 export interface MeshAuditorOptions
   extends Pick<
     ReportRequestsOptions,
-    'cutLedger' | 'findings' | 'isSaveBusy' | 'logger' | 'vocabulary' | 'writeSums'
+    'cutLedger' | 'findings' | 'isSaveBusy' | 'logger' | 'reportRuns' | 'vocabulary' | 'writeSums'
   > {
   readonly environment: Environment
   readonly serverId: string
@@ -116,6 +116,7 @@ export class MeshAuditor {
       findings: options.findings,
       cutLedger: options.cutLedger,
       isSaveBusy: options.isSaveBusy,
+      reportRuns: options.reportRuns,
       logger: options.logger,
       keeper: new LineKeeper({
         environment: options.environment,

@@ -22,6 +22,7 @@ import {
   inquiryFromTuple,
   inquiryToTuple,
   type Reply,
+  type RunReport,
   replyFromTuple,
   replyToTuple,
 } from './core/inquiry-messages.js'
@@ -47,6 +48,8 @@ export interface ReportRequestsOptions {
   readonly cutLedger: (filter: LedgerFilter) => Promise<LedgerCut | undefined>
   /** See `Saves.isBusy`. */
   readonly isSaveBusy: (scope: string) => boolean
+  /** How those of the transfers fare that this server runs. */
+  readonly reportRuns: (ids: readonly string[]) => RunReport[]
   /** See `DurableState.proveDisk`. */
   readonly proveDisk: () => Promise<void> | undefined
   readonly keeper: LineKeeper
@@ -54,7 +57,7 @@ export interface ReportRequestsOptions {
   readonly linkTo: (server: string) => PeerLink | undefined
 }
 
-/** Asks other servers for their clock, their health, a sync or their ledger, passes them lines, and answers the same questions. */
+/** Asks other servers for their clock, their health, their transfers, a sync or their ledger, passes them lines, and answers the same questions. */
 export class ReportRequests {
   private readonly requests: PeerRequests<Reply | undefined>
   /** The servers for which a search runs, at most `MAX_SEARCHES`. Each is removed when its search ends. */
@@ -148,7 +151,10 @@ export class ReportRequests {
       void this.store(server, id, inquiry)
     else if (inquiry.type === 'health') void this.checkHealth(server, id, inquiry.isRoutine === true)
     else if (inquiry.type === 'sync') void this.sync(server, id)
-    else {
+    else if (inquiry.type === 'transfers') {
+      const reply = replyToTuple(id, { type: 'transfers', runs: this.options.reportRuns(inquiry.ids) })
+      this.options.linkTo(server)?.sendBulk(encodeMessage(reply, MAX_PARTED_BYTES))
+    } else {
       const { environment, isSaveBusy } = this.options
       const reply: Reply =
         inquiry.type === 'save'

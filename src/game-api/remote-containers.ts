@@ -48,7 +48,15 @@ export class RemoteContainers {
   constructor(
     private readonly node: MeshNode,
     private readonly core: GameApiAccess,
-  ) {}
+  ) {
+    core.containerRunners.add(this)
+  }
+
+  /** Undefined unless a game has lately visited the transfer. */
+  progressOf(id: string): Pick<ContainerRun, 'moved' | 'state'> | undefined {
+    const { run, visitedMs = Number.NEGATIVE_INFINITY } = this.running.get(id) ?? {}
+    return this.core.environment.clock.monotonicMs() - visitedMs < RESTING_MS ? run : undefined
+  }
 
   /** @throws NotFoundError, InvalidArgumentError, WorldNotHostedError */
   resolve(id: string, direction: ContainerTransfer['direction']): ResolvedTransfer {
@@ -96,6 +104,7 @@ export class RemoteContainers {
   }
 
   stop(): void {
+    this.core.containerRunners.delete(this)
     for (const { detach, run } of this.running.values()) {
       run.stop()
       detach?.()

@@ -97,6 +97,7 @@ import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { StateChanges } from './state-changes.js'
 import type { Monitor } from './status/monitor.js'
+import type { ContainerRunner } from './status/transfer-runs.js'
 import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
 import { WorldLoads } from './worlds/world-loads.js'
@@ -167,6 +168,8 @@ export class NodeCore implements StorageHost {
   readonly reachable: Coalesced
   /** It exists while the node is served to operators. */
   monitor: Monitor | undefined
+  /** What runs container transfers here: `node.containers`, and each game API while it is served. */
+  readonly containerRunners = new Set<ContainerRunner>()
   stopping: ReturnType<typeof shutDown> | undefined
   /** The shutdown that goes on behind a hung write, after the node has announced its stop. It never rejects. */
   delayedStop: Promise<unknown> | undefined

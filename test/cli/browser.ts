@@ -27,8 +27,9 @@ const ILLEGIBLE = `(selector) => {
 export async function openPage(t: Test) {
   const browser = await chromium.launch({ executablePath: executablePath!, args: QUIET })
   t.teardown(() => browser.close())
-  const page = await browser.newPage({ viewport: DESKTOP, timezoneId: 'UTC' })
-  page.setDefaultTimeout(90_000)
+  const context = await browser.newContext({ viewport: DESKTOP, timezoneId: 'UTC' })
+  context.setDefaultTimeout(90_000)
+  const page = await context.newPage()
   const complaints: string[] = []
   const requests: string[] = []
   page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))

@@ -1,5 +1,7 @@
+import pg from 'pg'
 import t, { type Test } from 'tap'
-import { memorySaves } from '../../src/index.js'
+import { type ArchivingSaveStores, memorySaves, postgresSaves } from '../../src/index.js'
+import { SHARED_URL, withoutPostgres } from '../backends/sql/postgres-server.js'
 import { withoutChromium } from '../chaos/chromium.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { gameOn, storedItems } from '../node/players/game.js'
@@ -12,8 +14,7 @@ const REASON = 'slain by <img src=z>\n\u001b[31m\u202e'
 const BOOK = `minecraft:book{text:"${'x'.repeat(2_000)}",title:"Diary"}`
 
 /** The player has logged out with a kit, has since banked coins and lost the sword, and is online on b. */
-async function robbed(t: Test) {
-  const store = memorySaves({ keepEarlier: {} })
+async function robbed(t: Test, store: ArchivingSaveStores = memorySaves({ keepEarlier: {} })) {
   const options = { ledger: {}, itemScales: { 'shop:coins': 2 } }
   const nodes = await new LoopbackMesh(t).linked({ a: options, b: options })
   const [desk, game] = [gameOn(nodes.a, store), gameOn(nodes.b, store)]
@@ -119,41 +120,53 @@ t.test('a plan warns of what a rollback of the withdrawals would return a second
   t.equal(await gems(), 14, 'the warning is true')
 })
 
-t.test(
-  "the dashboard has a player's page, on which names stay text",
-  { skip: withoutChromium },
-  async (t) => {
-    const { served, session } = await robbed(t)
-    session.keepCopy(REASON)
-    session.correct([{ text: 'minecraft:gem', amount: -3n, by: undefined }])
-    await session.save()
-    const { complaints, illegible, open, page, picture, row } = await openPage(t)
-    await page.goto(served.admin.dashboardUrl!)
-    await open('Players')
-    await page.getByLabel("Player's exact id").fill(PLAYER)
-    await page.keyboard.press('Enter')
-    await page.getByRole('heading', { name: `${PLAYER} is online on b` }).waitFor()
-    await row('Inventory', /shop:coins\s*87\.50/)
-    await row('Inventory', /book\s*Diary/)
-    await row('Debts', /gem\s*-3/)
-    await row('Earlier saves', /logout.*-1 minecraft:sword.*<img src=y>\\u/)
-    await row('Earlier saves', /slain by <img src=z>\\u\{a\}\\u\{1b\}\[31m\\u\{202e\}/)
-    await row('Latest moves', /b\s*deposit\s*12\.50\s*shop:coins\s*bank:ann/)
-    t.equal(await page.locator('img').count(), 0)
-    t.notOk(session.signal.aborted)
-    await picture('player')
-    await page.setViewportSize(PHONE)
-    t.strictSame(await illegible('nav a, h2, button, .amount'), [])
-    await picture('player-phone')
-    await session.close()
-    await page.getByRole('heading', { name: `${PLAYER} is offline` }).waitFor()
-    t.strictSame(complaints, [])
+async function savesInPostgres(t: Test): Promise<ArchivingSaveStores> {
+  const schema = `silo_player_page_${process.pid}`
+  const pool = new pg.Pool({ connectionString: SHARED_URL, max: 3 })
+  await pool.query(`create schema ${schema}`)
+  t.teardown(() => pool.query(`drop schema ${schema} cascade`).finally(() => pool.end()))
+  return postgresSaves(pool, `${schema}.saves`, { keepEarlier: {} })
+}
 
-    const token = new URL(served.admin.dashboardUrl!).hash.replace('#token=', '')
-    const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
-    t.equal((await fetch(`${served.admin.url}/v1/player/restore`, request)).status, 404)
-  },
-)
+for (const place of ['memory', 'PostgreSQL'])
+  t.test(
+    `the dashboard has a player's page, on which names stay text, with saves in ${place}`,
+    { skip: withoutChromium || (place === 'PostgreSQL' && withoutPostgres) },
+    async (t) => {
+      const { served, session } = await robbed(
+        t,
+        place === 'PostgreSQL' ? await savesInPostgres(t) : undefined,
+      )
+      session.keepCopy(REASON)
+      session.correct([{ text: 'minecraft:gem', amount: -3n, by: undefined }])
+      await session.save()
+      const { complaints, illegible, open, page, picture, row } = await openPage(t)
+      await page.goto(served.admin.dashboardUrl!)
+      await open('Players')
+      await page.getByLabel("Player's exact id").fill(PLAYER)
+      await page.keyboard.press('Enter')
+      await page.getByRole('heading', { name: `${PLAYER} is online on b` }).waitFor()
+      await row('Inventory', /shop:coins\s*87\.50/)
+      await row('Inventory', /book\s*Diary/)
+      await row('Debts', /gem\s*-3/)
+      await row('Earlier saves', /logout.*-1 minecraft:sword.*<img src=y>\\u/)
+      await row('Earlier saves', /slain by <img src=z>\\u\{a\}\\u\{1b\}\[31m\\u\{202e\}/)
+      await row('Latest moves', /b\s*deposit\s*12\.50\s*shop:coins\s*bank:ann/)
+      t.equal(await page.locator('img').count(), 0)
+      t.notOk(session.signal.aborted)
+      await picture('player')
+      await page.setViewportSize(PHONE)
+      t.strictSame(await illegible('nav a, h2, button, .amount'), [])
+      await picture('player-phone')
+      await session.close()
+      await page.getByRole('heading', { name: `${PLAYER} is offline` }).waitFor()
+      t.strictSame(complaints, [])
+
+      const token = new URL(served.admin.dashboardUrl!).hash.replace('#token=', '')
+      const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
+      t.equal((await fetch(`${served.admin.url}/v1/player/restore`, request)).status, 404)
+    },
+  )
 
 t.test('the ledger shows deals when asked, and a restore reverses them only with consent', async (t) => {
   const store = memorySaves({ keepEarlier: {} })

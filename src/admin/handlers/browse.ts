@@ -8,8 +8,8 @@ import { type Place, pageOfStorages, rightsByServer } from '../../node/status/st
 import type { Handlers } from '../handler.js'
 import { type browseRoutes, MAX_BROWSED } from '../routes/browse.js'
 import { toWire } from '../wire.js'
+import { anchorPageHandlers } from './anchor-pages.js'
 import { definitionOf, openStorage } from './items.js'
-import { describeRun } from './structure.js'
 
 const SUGGESTIONS = 3
 
@@ -55,20 +55,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
         compensations: newest(node.withdrawals.compensations()),
         duplicates: newest(node.duplicates.list()),
       }),
-    anchors_page: async (query) => {
-      const { entries, next } = await node.anchors.list(query)
-      return toWire({ anchors: entries, next })
-    },
-    transfers_page: async (query) => {
-      const { entries, next } = await node.transfers.list(query)
-      const storageAt = async (id: string) => (await node.anchors.get(id))?.storage ?? null
-      const described = entries.map(async (transfer) => ({
-        ...describeRun(node, transfer),
-        from_storage: await storageAt(transfer.from),
-        to_storage: await storageAt(transfer.to),
-      }))
-      return { transfers: await Promise.all(described), next: next ?? null }
-    },
+    ...anchorPageHandlers(node),
   }
 }
 

@@ -32,6 +32,7 @@ export const DASHBOARD_ROUTES = [
   'attention',
   'anchors_page',
   'transfers_page',
+  'container_transfers_page',
 ] as const satisfies readonly (keyof Routes)[]
 
 export interface HttpOptions extends AppOptions<Routes> {

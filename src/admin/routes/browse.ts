@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { MAX_TRANSFERS_ASKED } from '../../audit/core/inquiry-messages.js'
 import { call } from '../route.js'
 import { nullableText, optionalText, quantity } from './fields.js'
 import { withdrawalCase } from './items.js'
@@ -6,13 +7,22 @@ import { duplicate } from './reports.js'
 import { anchor, transferRun } from './structure.js'
 
 /** The longest page of the routes that the dashboard polls, and the most cases of each kind that it lists. */
-export const MAX_BROWSED = 200
+export const MAX_BROWSED = MAX_TRANSFERS_ASKED
 
 const page = {
   limit: v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_BROWSED)), 25),
   after: optionalText,
 }
 const place = { storage: v.string(), world: nullableText }
+/** `position` is three whole numbers, and `anchor` an id. */
+const anchorSearch = {
+  storage: optionalText,
+  world: optionalText,
+  position: optionalText,
+  anchor: optionalText,
+}
+/** The servers that could not be asked, each with its status as a member, or 'silent' if it is alive. */
+const unheard = v.array(v.object({ server_id: v.string(), status: v.string() }))
 const newest = <Entry extends v.GenericSchema>(entry: Entry) =>
   v.object({ total: v.number(), entries: v.array(entry) })
 
@@ -68,18 +78,53 @@ export const browseRoutes = {
   ),
   anchors_page: call(
     'GET /v1/anchor-pages',
-    'Get a page of the anchors',
-    page,
+    'Get a page of the anchors whose storage and world contain those texts, in any case',
+    { ...anchorSearch, ...page },
     v.object({ anchors: v.array(anchor), next: nullableText }),
   ),
   transfers_page: call(
     'GET /v1/transfer-pages',
-    'Get a page of the transfers, with the storages at their ends',
-    page,
+    'Get a page of the transfers at such anchors, with the states that their owners report',
+    { ...anchorSearch, ...page },
     v.object({
       transfers: v.array(
-        v.object({ ...transferRun.entries, from_storage: nullableText, to_storage: nullableText }),
+        v.object({
+          ...transferRun.entries,
+          from_storage: nullableText,
+          to_storage: nullableText,
+          from_anchor: v.nullable(anchor),
+          to_anchor: v.nullable(anchor),
+        }),
       ),
+      unheard,
+      next: nullableText,
+    }),
+  ),
+  container_transfers_page: call(
+    'GET /v1/container-transfer-pages',
+    'Get a page of the container transfers at such anchors or places, with the states that all servers report',
+    { ...anchorSearch, ...page },
+    v.object({
+      transfers: v.array(
+        v.object({
+          ...v.pick(anchor, ['id', 'world', 'position']).entries,
+          anchor: v.nullable(anchor),
+          direction: v.picklist(['input', 'output']),
+          filter: v.picklist(['whitelist', 'blacklist']),
+          items: v.array(v.string()),
+          enabled: v.boolean(),
+          /** One for each server whose game has attached the container. */
+          runs: v.array(
+            v.object({
+              server_id: v.string(),
+              state: v.string(),
+              moved: quantity,
+              error: v.nullish(v.string()),
+            }),
+          ),
+        }),
+      ),
+      unheard,
       next: nullableText,
     }),
   ),

@@ -13,6 +13,7 @@ import type { NodeCore } from '../node-core.js'
 import { hubsWithEdges } from '../status/hubs.js'
 import { Monitor } from '../status/monitor.js'
 import type { ScannedNode } from '../status/storage-scan.js'
+import { askForRuns, type Runs } from '../status/transfer-runs.js'
 
 /** What the control API needs of a node beyond its public API. */
 export interface AdminAccess
@@ -59,6 +60,7 @@ export interface AdminAccess
   startMonitor(): Monitor
   judgeMesh(monitor: Monitor): ReturnType<typeof judgeMesh>
   watchMesh(monitor: Monitor): MeshWatch
+  askForRuns(ids: readonly string[], servers?: ReadonlySet<string>): Promise<Runs>
   hubsWithEdges(facts: ReturnType<Monitor['facts']>): ReturnType<typeof hubsWithEdges>
 }
 
@@ -111,6 +113,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
       core.monitor = new Monitor(core)
       return core.monitor
     },
+    askForRuns: (ids, servers) => askForRuns(core, ids, servers),
     judgeMesh: (monitor) => judgeMesh(core, monitor),
     watchMesh: (monitor) => new MeshWatch(core, monitor),
     hubsWithEdges: (facts) => hubsWithEdges(core, facts),

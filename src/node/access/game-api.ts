@@ -11,6 +11,7 @@ export interface GameApiAccess
       Pick<
         NodeCore,
         | 'config'
+        | 'containerRunners'
         | 'disk'
         | 'disposable'
         | 'environment'

@@ -9,7 +9,11 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, placeKey } from '../../base/model/world-position.js'
 import type { ContainerPlace } from '../../consensus/registry/container-transfers.js'
 import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
-import { AttachedContainer, type AttachmentHost } from '../../items/containers/attached-container.js'
+import {
+  AttachedContainer,
+  type AttachmentHost,
+  type ContainerProgress,
+} from '../../items/containers/attached-container.js'
 import { type Container, checkContainer } from '../../items/containers/container.js'
 import { ContainerRounds } from '../../items/containers/container-rounds.js'
 import { isOfPackage } from '../../items/containers/direct-access.js'
@@ -101,6 +105,13 @@ export class Containers {
       if (!isOfPackage(container)) this.onOwnContainerVisited?.()
     })
     return attached
+  }
+
+  /** @internal Undefined unless the transfer's container is attached here and has been visited. */
+  progressOf(transferId: string): ContainerProgress | undefined {
+    const transfer = this.#host.registry.containerTransfers.peek(transferId)
+    const attached = transfer && this.#attached.get(placeKey(transfer.world, transfer.position))
+    return attached?.progress().find((progress) => progress.transferId === transferId)
   }
 
   /** @internal Is told after each visit to a container of the game's own making, whose code may have changed anything. */

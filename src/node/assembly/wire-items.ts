@@ -6,6 +6,7 @@ import type { Partition } from '../../state/partition/partition.js'
 import { answerDoctor } from '../health/mesh-health.js'
 import type { NodeCore } from '../node-core.js'
 import { cutLedger } from '../rollback/cut-ledger.js'
+import { reportRuns } from '../status/transfer-runs.js'
 import { createStructure, type Structure } from './create-structure.js'
 import type { NodeParts } from './node-parts.js'
 
@@ -75,6 +76,7 @@ export function buildAuditor(core: NodeCore): MeshAuditor {
     view,
     writeSums: () => core.recorder?.writeSums(),
     isSaveBusy: (scope) => core.saves.isBusy(scope),
+    reportRuns: (ids) => reportRuns(core, ids),
     findings: (isRoutine) => answerDoctor(core, isRoutine),
     cutLedger: (filter) => cutLedger(core, filter),
   })
