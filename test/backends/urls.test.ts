@@ -1,5 +1,4 @@
 import t from 'tap'
-import { parseBackendUrl } from '../../src/backends/backend-url.js'
 import { connectOptions } from '../../src/backends/nats/nats-options.js'
 import { redisPlace, withServerName } from '../../src/backends/redis/redis-place.js'
 import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.js'
@@ -21,7 +20,7 @@ t.test('a password with characters of the syntax is understood, or named as the 
   t.equal(mariaSettings(place('mariadb://u:50%off@db/game')).config.password, '50%off')
   t.equal(connectOptions(['nats://u:50%off@db'], undefined).pass, '50%off')
   for (const password of ['se#cret', '12#secret', '12/secret', '12?secret', 'se/cret'])
-    t.throws(() => parseBackendUrl(`redis://u:${password}@db`, ['redis:'], 'url'), /^(?!.*cret).*%23 %2F %3F/)
+    t.throws(() => redis(`redis://u:${password}@db`), /^(?!.*cret).*%23 %2F %3F/)
 })
 
 t.test(
@@ -36,14 +35,14 @@ t.test(
     )
     t.throws(() => redisPlace(['rediss://a', 'redis://b'], {}), refused)
     t.throws(() => connectOptions(['nats://db?tls=true'], undefined), refused)
-    for (const query of ['?useSSL=true', '?sslmode=no-verify&sslVerify=true', '?sslrootcert=/no/such/file'])
+    for (const query of [
+      '?gssencmode=require',
+      '?sslmode=no-verify&sslVerify=true',
+      '?sslrootcert=/no/such/file',
+    ])
       t.throws(() => postgres(query), refused, query)
-    for (const query of ['?tls=true', '?useSSL=maybe', '?sslMode=some'])
+    for (const query of ['?encrypt=true', '?ssl-ca=/no/such/file'])
       t.throws(() => maria(query), refused, query)
-    t.throws(() => postgres('?application_name=game#1&sslmode=verify-full'), /after the # .* asks for TLS/)
-    for (const query of ['?pgbouncer=true?sslmode=require', '?a=b;sslmode=require', '?gssencmode=require'])
-      t.throws(() => postgres(query), refused, query)
-    t.throws(() => maria('?password=ab#cd&useSSL=true'), refused)
     t.throws(() => redis('redis://db/0#?tls=true'), refused)
     t.throws(() => redis('redis://a,b'), refused)
     t.throws(() => sqliteAt({ url: 'sqlite://folder/absent.sqlite' }), refused)
@@ -61,21 +60,14 @@ t.test('no parameter is ignored without a word', async (t) => {
     ['redis://db?family=5', 0],
   ] as const)
     t.has(redis(url), { database, warnings: { length: 1 } }, url)
-  for (const url of ['redis:/db:6390', 'redis:db:6390'])
-    t.match(redis(url).warnings[0], /lacks the \/\//, url)
   for (const urls of [['tls://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']]) {
     const warnings: string[] = []
     connectOptions(urls, undefined, {}, warnings)
     t.equal(warnings.length, 1, urls.join())
   }
-  for (const query of [
-    '?pool_timeout=3',
-    '?sslmode=require&useSSL=true',
-    '?sslmode=required',
-    '?connect_timeout=x',
-  ])
+  for (const query of ['?pool_timeout=3', '?connect_timeout=x'])
     t.equal(postgres(query).warnings.length, 1, query)
-  t.same(postgres('?sslmode=required').config.ssl, { rejectUnauthorized: true })
+  t.same(postgres('?sslmode=requierd').config.ssl, { rejectUnauthorized: true })
   t.match(maria('?verifyServerCertificate=true').warnings, [/TLS is not turned on/])
   t.match(maria('?currentSchema=game').warnings, [/currentSchema has no effect/])
   t.equal(maria('?useSSL=no&sslMode=off').config.ssl, undefined)
@@ -117,6 +109,42 @@ t.test('TLS is never dropped or weakened unless the settings say so', async (t) 
   t.same(maria('?useSSL=false', { ssl: tls }).config.ssl, { ...checked, ...tls })
   t.equal(maria('?useSSL=false').config.ssl, undefined)
   t.match(maria('?useSSL=true&verifyServerCertificate=false').config.ssl, { rejectUnauthorized: false })
+})
+
+t.test('a demand for TLS counts wherever it stands', async (t) => {
+  for (const query of [
+    '?application_name=game#1&sslmode=verify-full',
+    '?pgbouncer=true?sslmode=require',
+    '?a=b;sslmode=require',
+  ])
+    t.ok(postgres(query).config.ssl, query)
+  t.ok(maria('?password=ab#cd&useSSL=true').config.ssl)
+})
+
+t.test('a URL without a host, a socket or a file is refused', async (t) => {
+  const noHost = { code: 'CONFIG_INVALID', message: /names no host/ }
+  for (const url of ['redis:/db:6390', 'redis:db:6390', 'redis://', 'redis:///2?host=db'])
+    t.throws(() => redis(url), noHost, url)
+  t.throws(() => connectOptions(['nats:db:4222'], undefined), noHost)
+  for (const url of [
+    'postgres:///game',
+    'postgres:db/game',
+    'postgres://game@/game',
+    'postgres:///game?host=',
+  ])
+    t.throws(() => postgresSettings(place(url)), noHost, url)
+  t.throws(() => mariaSettings(place('mysql:///game')), noHost)
+  t.throws(() => sqliteAt({ url: 'sqlite:' }), { code: 'CONFIG_INVALID' })
+
+  t.equal(redis('redis://', { path: '/run/redis.sock' }).servers[0]!.path, '/run/redis.sock')
+  t.match(
+    postgresSettings(place('postgres://game@/game?host=/run')).config.connectionString,
+    /host=%2Frun|host=\/run/,
+  )
+  t.has(mariaSettings(place('mysql://game@/game?socketPath=/run/my')).config, {
+    user: 'game',
+    socketPath: '/run/my',
+  })
 })
 
 t.test('versions', async (t) => {

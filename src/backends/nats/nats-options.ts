@@ -1,7 +1,8 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import type { NodeConnectionOptions } from '@nats-io/transport-node'
-import { checkParameters, decoded, hostOf, parseBackendUrl, protectionOf } from '../backend-url.js'
+import { decoded, hostOf, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
+import { checkParameters, protectionOf } from '../url-parameters.js'
 
 const WHAT = 'NatsBackend'
 
@@ -12,7 +13,9 @@ export function connectOptions(
   options: NodeConnectionOptions = {},
   warnings: string[] = [],
 ): NodeConnectionOptions {
-  const urls = (texts.length > 0 ? texts : ['']).map((text) => parseBackendUrl(text, ['nats:', 'tls:'], WHAT))
+  const urls = (texts.length > 0 ? texts : ['']).map((text) =>
+    readDatabaseUrl(text, { what: WHAT, schemes: ['nats:', 'tls:'] }),
+  )
   const first = urls[0]!
   const usesTls = Boolean(options.tls) || urls.some(({ protocol }) => protocol === 'tls:')
   for (const url of urls) {

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net'
 import type { ClusterOptions, RedisOptions } from 'ioredis'
+import { decoded, hostOf, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { ConfigError } from '../../base/model/errors.js'
-import { checkParameters, decoded, hostOf, parseBackendUrl, protectionOf } from '../backend-url.js'
+import { checkParameters, protectionOf } from '../url-parameters.js'
 
 /** Options of ioredis: those of `Redis`, and some that only a cluster needs. */
 export type RedisClientOptions = Omit<RedisOptions, 'replyMapping'> &
@@ -28,8 +29,9 @@ const DEFAULT_PORT = 6379
 
 /** @throws ConfigError */
 export function redisPlace(texts: readonly string[], given: RedisClientOptions): RedisPlace {
+  const isPlacedElsewhere = Boolean(given.host || given.path || given.sentinels)
   const urls = (texts.length > 0 ? texts : ['']).map((text) =>
-    parseBackendUrl(text, ['redis:', 'rediss:'], WHAT),
+    readDatabaseUrl(text, { what: WHAT, schemes: ['redis:', 'rediss:'], isPlacedElsewhere }),
   )
   if (new Set(urls.map(({ protocol }) => protocol)).size > 1)
     throw new ConfigError(`${WHAT}: some URLs ask for TLS and others do not: begin all with rediss://`)
@@ -39,10 +41,6 @@ export function redisPlace(texts: readonly string[], given: RedisClientOptions):
     const known = familyIn(url) === undefined ? ['db'] : ['db', 'family']
     return checkParameters(url, WHAT, known, protectionOf(servers[0]!.tls))
   })
-  if (texts.some((text) => /^rediss?:(?!\/\/)./.test(text)))
-    warnings.push(
-      'the URL lacks the // before its host, so it is taken to mean the Redis on this machine at port 6379',
-    )
   const named = urls.flatMap(databasesIn)
   const database = Number(db ?? named.find((each) => /^\d{1,9}$/.test(each)) ?? 0)
   if (db === undefined && named.some((each) => Number(each) !== database))

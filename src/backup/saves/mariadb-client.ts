@@ -1,8 +1,9 @@
 import { mariadbTlsOf } from '../../base/model/database-url/mariadb-url.js'
+import { decoded, hostOf } from '../../base/model/database-url/read-url.js'
 import { RefusedError, UsageError } from '../../base/model/program-errors.js'
 import { systemAuthorities } from '../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../platform/piped-program.js'
-import { decodePart, readDatabaseUrl } from './database-url.js'
+import { readSavesUrl } from './database-url.js'
 import { tlsFlagsOf } from './mariadb-tls-flags.js'
 
 export type Dialect = 'mariadb' | 'mysql'
@@ -40,7 +41,7 @@ export class MariadbClient {
     private readonly variables: PipedProgramOptions['variables'],
     private readonly signal: AbortSignal,
   ) {
-    const { database, url } = readDatabaseUrl(text, '~/.my.cnf or MYSQL_PWD')
+    const { database, url } = readSavesUrl(text, '~/.my.cnf or MYSQL_PWD')
     // Versions of the game's driver disagree about whether these count.
     if (['host', 'port', 'user', 'database'].some((name) => url.searchParams.has(name)))
       throw new UsageError(
@@ -49,14 +50,14 @@ export class MariadbClient {
     this.tlsFlags = tlsFlagsOf(mariadbTlsOf(text), systemAuthorities(variables))
     const socket = url.searchParams.get('socketPath')
     const address = [
-      ...(url.hostname ? [`--host=${url.hostname.replace(/^\[|\]$/g, '')}`] : []),
+      ...(url.hostname ? [`--host=${hostOf(url)}`] : []),
       ...(url.port ? [`--port=${url.port}`] : []),
     ]
     this.dialect = url.protocol === 'mysql:' ? 'mysql' : 'mariadb'
     this.database = database
     this.connection = [
       ...(socket ? ['--host=localhost', `--socket=${socket}`] : address),
-      ...(url.username ? [`--user=${decodePart(url.username)}`] : []),
+      ...(url.username ? [`--user=${decoded(url.username)}`] : []),
       ...COMMON_FLAGS,
     ]
   }

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { parseBackendUrl } from '../../backends/backend-url.js'
+import { readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { Backend } from '../../base/ports/backend.js'
 import type { Disk } from '../../base/ports/environment.js'
@@ -108,16 +108,18 @@ export function isBackend(value: unknown): value is Backend {
 }
 
 /** Checks what can be known before anything is read or loaded. @throws ConfigError */
-export function checkBackend({ replicas, type, url = [] }: CheckedSettings): void {
+export function checkBackend({ options, replicas, type, url = [] }: CheckedSettings): void {
   if (replicas !== undefined && type !== 'nats')
     throw new ConfigError('backend.replicas: only NATS has replicas')
-  for (const each of [url].flat()) if (typeof each === 'string') checkUrl(type, each)
+  for (const each of [url].flat()) if (typeof each === 'string') checkUrl(type, each, options)
 }
 
-function checkUrl(type: BackendTypeName, url: string): void {
+/** The driver's options may name the host, which only the backend itself can tell. */
+function checkUrl(type: BackendTypeName, url: string, options: object | undefined): void {
   const { schemes } = BACKEND_TYPES[type]
   // What follows `sqlite:` is a path, in which # and @ are ordinary characters.
-  if (type !== 'sqlite' || !url.startsWith('sqlite:')) parseBackendUrl(url, schemes, 'backend.url')
+  if (type === 'sqlite' && url.startsWith('sqlite:')) return
+  readDatabaseUrl(url, { what: 'backend.url', schemes, isPlacedElsewhere: options !== undefined })
 }
 
 type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>
@@ -151,7 +153,7 @@ async function openBackend(
   replaceSources(settings, (each) => wanted.push(each))
   for (const each of wanted) texts.set(each, await textOf(each, disk))
   const place = replaceSources(settings, (each) => texts.get(each)) as BackendPlace
-  for (const url of [place.url ?? []].flat()) checkUrl(type, url)
+  for (const url of [place.url ?? []].flat()) checkUrl(type, url, place.options)
   const password = place.password ?? (hasPassword(place) ? undefined : variable(PASSWORD_VARIABLE))
   const backend = await BACKEND_TYPES[type].make({ ...place, ...(password !== undefined && { password }) })
   return name === undefined ? backend : { name, connect: (options) => backend.connect(options) }

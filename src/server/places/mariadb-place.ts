@@ -1,11 +1,17 @@
 import type { Pool, PoolOptions } from 'mysql2/promise'
 import { withDrivers } from '../../backends/load-drivers.js'
 import { dialling } from '../../backends/sql/mariadb/mariadb-settings.js'
-import { isAboutTls, type MariadbTls, mariadbTlsOf } from '../../base/model/database-url/mariadb-url.js'
+import { fallBackToClearText, settingsOf } from '../../backends/sql/mariadb/optional-tls.js'
+import {
+  isAboutMariadbTls,
+  MARIADB_SCHEMES,
+  type MariadbTls,
+  mariadbTlsOf,
+} from '../../base/model/database-url/mariadb-url.js'
 import { withoutParameters } from '../../base/model/database-url/parameters.js'
+import { decoded, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { verifies } from '../../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../../base/model/errors.js'
-import type { Logger } from '../../base/model/logger.js'
 import type { Disk, Scheduler, Timer } from '../../base/ports/environment.js'
 import { readTextFile } from '../../base/util/text-file.js'
 import { borrowerOf, dedicate } from '../../save-stores/mariadb-pool.js'
@@ -23,7 +29,6 @@ const MAX_PEM_BYTES = 4 * 1024 * 1024
 const OF_POOL = ['connectionLimit', 'maxIdle', 'idleTimeout', 'queueLimit']
 const ER_ACCESS_DENIED = 1045
 const ER_SECURE_TRANSPORT_REQUIRED = 3159
-const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDSHAKE_SSL_ERROR'])
 
 /**
  * Opens a pool. The driver parses all of the URL except its TLS parameters, so that it alone decides which database is
@@ -31,16 +36,18 @@ const NO_TLS: ReadonlySet<unknown> = new Set(['HANDSHAKE_NO_SSL_SUPPORT', 'HANDS
  * @throws ConfigError
  */
 export async function mariadbPlace(
-  url: string,
+  text: string,
   { connections, environment, logger }: PlaceOptions,
 ): Promise<SavePlace> {
-  requireReadable(url)
+  const url = readDatabaseUrl(text, { what: 'saves', schemes: MARIADB_SCHEMES })
+  // The driver would fail on a bare %.
+  url.pathname = `/${encodeURIComponent(decoded(url.pathname.slice(1)))}`
   const missing = 'saves in MariaDB or MySQL need their driver: npm install mysql2'
   const { createPool } = await withDrivers(['mysql2'], () => import('mysql2/promise'), missing)
-  const tls = mariadbTlsOf(url)
-  const ofPool = [...new URL(url).searchParams].filter(([name]) => OF_POOL.includes(name))
+  const tls = mariadbTlsOf(text)
+  const ofPool = [...url.searchParams].filter(([name]) => OF_POOL.includes(name))
   const pool = createPool({
-    uri: withoutParameters(url, isAboutTls),
+    uri: withoutParameters(url.href, isAboutMariadbTls),
     connectionLimit: DEFAULT_CONNECTIONS,
     ...Object.fromEntries(ofPool),
     ...(connections && { connectionLimit: connections }),
@@ -49,7 +56,10 @@ export async function mariadbPlace(
   dedicate(pool)
   closeIdleConnections(pool, environment.scheduler)
   if (tls.mode === 'verify-full') verifyName(pool)
-  if (tls.mode === 'preferred') fallBackToClearText(pool, logger)
+  if (tls.mode === 'preferred')
+    fallBackToClearText(pool.pool, () =>
+      logger.warn({}, 'the database of saves offers no usable TLS, so saves travel in clear text'),
+    )
   let needsDatabase = false
   return {
     defaultNames: TABLES,
@@ -61,7 +71,7 @@ export async function mariadbPlace(
       const [[database]] = await borrowerOf(pool)
         .run(signal, (runCall) => runCall((execute) => execute<[[unknown]]>('SELECT DATABASE()')))
         .catch((error: Error) => {
-          throw settingsOf(pool).ssl ? error : withAdviceOnTls(error)
+          throw settingsOf(pool.pool).ssl ? error : withAdviceOnTls(error)
         })
       // The URL cannot tell, because the server or a proxy may choose the database, as `init_connect` does.
       if (needsDatabase && database === null)
@@ -70,24 +80,6 @@ export async function mariadbPlace(
         )
     },
     close: () => pool.end(),
-  }
-}
-
-/** Checks the URL's syntax, because the driver's own errors would reveal the password or name no cause. */
-function requireReadable(url: string): void {
-  if (!URL.canParse(url))
-    throw new ConfigError(
-      'saves: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F',
-    )
-  const { password, pathname: database, username: user } = new URL(url)
-  for (const [part, text] of Object.entries({ user, password, database })) {
-    try {
-      decodeURIComponent(text)
-    } catch {
-      throw new ConfigError(
-        `saves: the ${part} in the URL has a % that begins no escape. Write each % as %25`,
-      )
-    }
   }
 }
 
@@ -119,40 +111,9 @@ async function tlsOptionsOf({ files, mode = 'off', ofDriver }: MariadbTls, disk:
   return { ssl: { ...contents, ...ofDriver, rejectUnauthorized: verifies(mode) } }
 }
 
-/** The settings with which a pool opens its next connection, after the driver has resolved the URL and any profile. */
-function settingsOf(pool: Pool): PoolOptions {
-  return (pool.pool.config as { connectionConfig: PoolOptions }).connectionConfig
-}
-
 function verifyName(pool: Pool): void {
-  const settings = settingsOf(pool)
+  const settings = settingsOf(pool.pool)
   Object.assign(settings, dialling(settings), { ssl: { ...(settings.ssl as object), verifyIdentity: true } })
-}
-
-/** Retries without TLS if the server offers none. The driver has no such mode: it either insists on TLS or does not offer it. */
-function fallBackToClearText(pool: Pool, logger: Logger): void {
-  const settings = settingsOf(pool)
-  const connect = pool.getConnection.bind(pool)
-  const ssl = settings.ssl!
-  let connecting = 0
-  let hasWarned = false
-  pool.getConnection = async () => {
-    connecting += 1
-    try {
-      return await connect()
-    } catch (error) {
-      if (!NO_TLS.has((error as { code?: string }).code)) throw error
-      if (!hasWarned)
-        logger.warn({}, 'the database of saves offers no usable TLS, so saves travel in clear text')
-      hasWarned = true
-      delete settings.ssl
-      return await connect()
-    } finally {
-      // TLS is restored only after all handshakes. One in clear text would take the setting for a secure link, and send
-      // the password.
-      if (--connecting === 0) settings.ssl = ssl
-    }
-  }
 }
 
 /** The driver's own `idleTimeout` works only together with `maxIdle`, which closes a connection within a second of its use. */

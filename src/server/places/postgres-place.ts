@@ -1,5 +1,6 @@
 import { withDrivers } from '../../backends/load-drivers.js'
-import { urlForPg } from '../../base/model/database-url/postgres-url.js'
+import { POSTGRES_SCHEMES, postgresTlsOf, urlForPg } from '../../base/model/database-url/postgres-url.js'
+import { readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { borrowerOf, type PostgresSavesPool, READ_ONLY_TRANSACTION } from '../../save-stores/postgres-pool.js'
 import { postgresSaves } from '../../save-stores/postgres-saves.js'
 import {
@@ -19,10 +20,13 @@ export async function postgresPlace(
   url: string,
   { connections = DEFAULT_CONNECTIONS, logger }: PlaceOptions,
 ): Promise<SavePlace> {
+  // The driver gets the text itself, so that it alone decides which database is meant.
+  readDatabaseUrl(url, { what: 'saves', schemes: POSTGRES_SCHEMES })
   const missing = 'saves in PostgreSQL need its driver: npm install pg'
   const { default: pg } = await withDrivers(['pg'], () => import('pg'), missing)
   const pool = new pg.Pool({
     connectionString: urlForPg(url),
+    ...(postgresTlsOf(url).bindsChannel && { enableChannelBinding: true }),
     max: connections,
     idleTimeoutMillis: IDLE_CONNECTION_MS,
   })

@@ -47,15 +47,16 @@ t.test('pg and libpq each get a URL in their own words', async (t) => {
   const base = 'postgres://game:100%@/game?'
   for (const [given, ofPg, ofLibpq] of [
     ['host=/run&schema=other', 'host=/run&schema=other', 'host=/run'],
-    ['sslmode=require', 'sslmode=require', 'sslmode=require'],
+    ['sslmode=require', 'sslmode=verify-full', 'sslmode=require'],
     ['sslmode=no-verify', 'sslmode=no-verify', 'sslmode=require'],
-    ['ssl=1&sslaccept=accept_invalid_certs', 'ssl=1&sslaccept=accept_invalid_certs', 'sslmode=require'],
-    ['uselibpqcompat=true&sslmode=require', 'uselibpqcompat=true&sslmode=require', 'sslmode=require'],
+    ['ssl=1&sslaccept=accept_invalid_certs', 'sslmode=verify-full', 'sslmode=require'],
+    ['uselibpqcompat=true&sslmode=require', 'sslmode=no-verify', 'sslmode=require'],
     ['ssl=false', 'sslmode=disable', 'sslmode=disable'],
-    ['sslMode=REQUIRED', 'sslmode=require', 'sslmode=require'],
-    ['requiressl=1', 'sslmode=require', 'sslmode=require'],
-    ['supa=x?sslmode=require', 'sslmode=require&supa=x?sslmode=require', 'sslmode=require'],
-    ['channel_binding=require', 'sslmode=require&channel_binding=require', 'channel_binding=require'],
+    ['sslMode=REQUIRED', 'sslmode=verify-full', 'sslmode=require'],
+    ['requiressl=1', 'sslmode=verify-full', 'sslmode=require'],
+    ['requiressl=0&host=db', 'host=db', 'host=db'],
+    ['supa=x?sslmode=require', 'sslmode=verify-full&supa=x?sslmode=require', 'sslmode=require'],
+    ['channel_binding=require', 'sslmode=verify-full', 'channel_binding=require'],
     ['sslrootcert=system', 'sslmode=verify-full', 'sslrootcert=all.pem&sslmode=verify-full'],
     ['sslmode=verify-full', 'sslmode=verify-full', 'sslrootcert=all.pem&sslmode=verify-full'],
   ]) {

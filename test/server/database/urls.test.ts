@@ -2,7 +2,10 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
+import { Kysely, MysqlDialect, sql } from 'kysely'
 import t from 'tap'
+import { MariaConnections } from '../../../src/backends/sql/mariadb/mariadb-connections.js'
+import { mariaSettings } from '../../../src/backends/sql/mariadb/mariadb-settings.js'
 import { MariadbClient } from '../../../src/backup/saves/mariadb-client.js'
 import { PostgresClient } from '../../../src/backup/saves/postgres-client.js'
 import { withParameter } from '../../../src/base/model/database-url/parameters.js'
@@ -16,7 +19,7 @@ import { SHARED_URL as MARIADB, withoutMaria } from '../../backends/sql/mariadb-
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
-import { certificateFor } from '../../backends/tls.js'
+import { certificateFor, WHO } from '../../backends/tls.js'
 
 const environment = createRealEnvironment()
 const variables = { ...process.env, MYSQL_PWD: 'secret-word', PGPASSWORD: 'secret-word' }
@@ -35,6 +38,23 @@ async function connects(url: string): Promise<boolean[]> {
   return outcomes.map(({ status }) => status === 'fulfilled')
 }
 
+/** The cipher of a backend's connection, which is empty in clear text. */
+async function cipherOfBackend(url: string): Promise<string> {
+  const { config, isTlsOptional } = mariaSettings({
+    ...WHO,
+    url,
+    driver: {},
+    password: undefined,
+    prefix: 'silo',
+  })
+  const db = new Kysely({ dialect: new MysqlDialect({ pool: new MariaConnections(config, isTlsOptional) }) })
+  try {
+    return (await sql<{ Value: string }>`show session status like 'Ssl_cipher'`.execute(db)).rows[0]!.Value
+  } finally {
+    await db.destroy()
+  }
+}
+
 /** Why a game with this URL does not start, or does not become ready. */
 async function causeOf(url: string): Promise<string> {
   let place: SavePlace | undefined
@@ -50,8 +70,11 @@ async function causeOf(url: string): Promise<string> {
   }
 }
 
-t.test('a stray % is named', async (t) => {
-  t.match(await causeOf('mysql://game:se%same@127.0.0.1:1/game'), /^(?!.*same).*password.*%25/)
+t.test('a URL that names no host, or cuts its password short, is refused', async (t) => {
+  for (const url of ['postgres:///game', 'postgres://game@/game', 'mysql:///game'])
+    t.match(await causeOf(url), /saves: the URL names no host/, url)
+  for (const scheme of ['postgres', 'mysql'])
+    t.match(await causeOf(`${scheme}://game:1#sesame@127.0.0.1:1/game`), /^(?!.*sesame).*%23/)
 })
 
 t.test('a connection without a database is named', { skip: withoutMaria }, async (t) => {
@@ -97,6 +120,8 @@ t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, a
   const verified = `ssl-mode=VERIFY_IDENTITY&ssl-ca=${certFile}`
   for (const query of ['ssl-mode=REQUIRED', 'ssl-mode=PREFERRED', 'useSSL=true&connectionLimit=2', verified])
     t.same(await connects(`${database.url}?${query}`), [true, true], query)
+  for (const query of ['sslmode=prefer', verified])
+    t.match(await cipherOfBackend(`${database.url}?${query}`), /AES|CHACHA/, query)
   for (const query of ['ssl=true', 'ssl-mode=VERIFY_CA', 'ssl={}&ssl-mode=REQUIRED'])
     t.same(await connects(`${database.url}?${query}`), [false, false], query)
   t.same(await connects(`${database.url.replace('127.0.0.1', 'localhost')}?${verified}`), [false, false])
@@ -106,6 +131,15 @@ t.test('MariaDB without TLS', { skip: withoutMariaServer }, async (t) => {
   const { url } = await PrivateMaria.start(t, ['--skip-ssl'])
   t.same(await connects(`${url}?ssl-mode=PREFERRED`), [true, true])
   t.same(await connects(`${url}?ssl-mode=REQUIRED`), [false, false])
+  t.equal(await cipherOfBackend(`${url}?sslmode=prefer`), '')
+})
+
+t.test('a bare % in a password means itself in every role', { skip: withoutMariaServer }, async (t) => {
+  const database = await PrivateMaria.start(t, [])
+  await database.run("alter user mesh@'%' identified by '50%off'")
+  const url = database.url.replace('secret-word', '50%off')
+  t.equal(await causeOf(url), 'none')
+  t.equal(await cipherOfBackend(url), '')
 })
 
 t.test('PostgreSQL with a self-signed certificate', { skip: withoutPostgresServer }, async (t) => {

@@ -2,6 +2,7 @@ import type { MysqlPool, MysqlPoolConnection } from 'kysely'
 import { createPool, type Pool, type PoolConnection, type PoolOptions, type RowDataPacket } from 'mysql2'
 import { pauseMs } from '../../real-time.js'
 import { FEW_CONNECTIONS } from '../settings.js'
+import { fallBackToClearText } from './optional-tls.js'
 
 const MAX_CONNECTIONS = 4
 /** Shorter than the node's timeout for opening a session. */
@@ -41,7 +42,7 @@ export class MariaConnections implements MysqlPool {
   #failure: Error | undefined
   #closing: Promise<void> | undefined
 
-  constructor(options: PoolOptions) {
+  constructor(options: PoolOptions, isTlsOptional = false) {
     this.#isSizeGiven = options.connectionLimit !== undefined
     this.#pool = createPool({
       connectionLimit: MAX_CONNECTIONS,
@@ -51,6 +52,7 @@ export class MariaConnections implements MysqlPool {
       charset: 'utf8mb4',
       supportBigNumbers: true,
     })
+    if (isTlsOptional) fallBackToClearText(this.#pool)
     this.#pool.on('connection', (connection) => {
       this.#open.add(connection)
       // A connection that breaks shows in the next call.

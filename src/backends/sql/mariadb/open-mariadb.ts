@@ -8,8 +8,8 @@ import { mariaSettings } from './mariadb-settings.js'
 
 /** Connects, and creates the tables if they are not there. */
 export async function openMaria(place: SqlPlace): Promise<SqlSession> {
-  const { config, warnings } = mariaSettings(place)
-  const connections = new MariaConnections(config)
+  const { config, isTlsOptional, warnings } = mariaSettings(place)
+  const connections = new MariaConnections(config, isTlsOptional)
   const dialect = new MysqlDialect({ pool: connections })
   const db = new Kysely<SqlTables>({ dialect, plugins: [new TablePrefix(place.prefix)] })
   return SqlSession.open(new MariaEngine({ ...place, db, connections, warnings }), place)

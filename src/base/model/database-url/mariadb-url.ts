@@ -1,6 +1,8 @@
-/** Reads what a URL of saves in MariaDB or MySQL asks of TLS. `mysql2` itself knows only the parameter `ssl`, and ignores all others. */
+/** Reads what a URL of MariaDB or MySQL asks of TLS. `mysql2` itself knows only the parameter `ssl`, and ignores all others. */
 import { type Parameter, parametersOf } from './parameters.js'
-import { isOn, strictestOf, type TlsMode, tlsModeOf } from './tls-modes.js'
+import { isOn, strictestOf, type TlsMode, tlsModeOf, verifies } from './tls-modes.js'
+
+export const MARIADB_SCHEMES = ['mariadb:', 'mysql:']
 
 export interface MariadbTls {
   /** The strictest that any parameter asks for. */
@@ -8,6 +10,11 @@ export interface MariadbTls {
   /** The parameter `ssl` in the notation of `mysql2`: options of TLS, or the name of a profile. */
   readonly ofDriver: Readonly<Record<string, unknown>> | string | undefined
   readonly files: { readonly ca?: string; readonly cert?: string; readonly key?: string }
+  /**
+   * What is left to verify for a backend, which verifies the certificate and its name unless the URL waives that. Saves and
+   * backups verify only what `mode` demands. With 'if-offered', a server without TLS is accepted too.
+   */
+  readonly ofBackend: 'if-offered' | 'nothing' | 'authority' | 'name'
 }
 
 /** What each parameter means by `true`. It may also name a mode. */
@@ -27,6 +34,7 @@ const CHECKS = new Map([
   ['verifyservercertificate', 'true'],
   ['trustservercertificate', 'false'],
 ])
+const NAME_WAIVER = 'disablesslhostnameverification'
 const FILES = new Map<string, keyof MariadbTls['files']>([
   ['sslca', 'ca'],
   ['sslrootcert', 'ca'],
@@ -35,8 +43,8 @@ const FILES = new Map<string, keyof MariadbTls['files']>([
   ['sslkey', 'key'],
 ])
 
-export function isAboutTls({ key }: Parameter): boolean {
-  return SWITCHES.has(key) || CHECKS.has(key) || FILES.has(key)
+export function isAboutMariadbTls({ key }: Parameter): boolean {
+  return SWITCHES.has(key) || CHECKS.has(key) || FILES.has(key) || key === NAME_WAIVER
 }
 
 export function mariadbTlsOf(url: string): MariadbTls {
@@ -52,11 +60,35 @@ export function mariadbTlsOf(url: string): MariadbTls {
   const asksForCheck =
     (files.ca && !waivesAuthority) ||
     parameters.some(({ key, value }) => CHECKS.get(key) === value.toLowerCase())
-  return { mode: named === 'required' && asksForCheck ? 'verify-ca' : named, ofDriver, files }
+  const mode = named === 'required' && asksForCheck ? 'verify-ca' : named
+  return { mode, ofDriver, files, ofBackend: checkOfBackend(parameters, mode) }
+}
+
+function checkOfBackend(
+  parameters: readonly Parameter[],
+  mode: TlsMode | undefined,
+): MariadbTls['ofBackend'] {
+  // A backend takes MySQL's PREFERRED for a wish for TLS like any other.
+  if (mode === 'preferred' && !parameters.some(({ value }) => /^preferred$/i.test(value))) return 'if-offered'
+  // A check that the URL demands by name outweighs a waiver. `ssl=true` demands none by name.
+  const byName = parameters.filter(
+    (each) => each.key.startsWith('sslverify') || !(isOn(each.value) || driverNotationOf(each)),
+  )
+  const hasSwitch = parameters.some(modeOf)
+  const demanded = hasSwitch ? strictestOf(byName.map(modeOf)) : mode
+  if (verifies(demanded)) return demanded === 'verify-full' ? 'name' : 'authority'
+  if (parameters.some(isWaiver)) return 'nothing'
+  return parameters.some(({ key, value }) => key === NAME_WAIVER && isOn(value)) ? 'authority' : 'name'
+}
+
+function isWaiver(parameter: Parameter): boolean {
+  const { key, value } = parameter
+  if (CHECKS.has(key)) return value.toLowerCase() === (CHECKS.get(key) === 'true' ? 'false' : 'true')
+  return modeOf(parameter) === 'unverified'
 }
 
 /** The value of the parameter `ssl`, if it is in the notation of `mysql2`. */
-export function driverNotationOf({ name, value }: Pick<Parameter, 'name' | 'value'>): MariadbTls['ofDriver'] {
+function driverNotationOf({ name, value }: Parameter): MariadbTls['ofDriver'] {
   if (name !== 'ssl') return undefined
   if (/^"?Amazon RDS"?$/.test(value)) return 'Amazon RDS'
   try {

@@ -1,4 +1,5 @@
 import { parametersOf, withoutParameters } from './parameters.js'
+import { decoded } from './read-url.js'
 
 /** The drivers end a password at the last `@` before the path. */
 const IN_AUTHORITY = /^([^/]*\/\/[^:/?#]*):([^/?#]*)@/
@@ -13,13 +14,4 @@ export function splitPassword(text: string): { url: string; password?: string } 
   const [, , ofAuthority = ''] = IN_AUTHORITY.exec(rest) ?? []
   const password = ofParameter || decoded(ofAuthority)
   return { url: rest.replace(IN_AUTHORITY, '$1@'), ...(password && { password }) }
-}
-
-/** `pg` takes a `%` that begins no escape literally. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
 }

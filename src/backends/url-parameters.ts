@@ -1,44 +1,6 @@
+/** Judges the parameters of a backend's URL that nothing acts on. */
 import { tlsModeOf } from '../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../base/model/errors.js'
-
-/**
- * Parses the URL of a backend, and normalises the encoding of its user name and password. No message repeats the URL,
- * which may contain a password.
- * @param what names the setting in messages
- * @throws ConfigError
- */
-export function parseBackendUrl(text: string, schemes: readonly string[], what: string): URL {
-  if (!schemes.some((scheme) => text.startsWith(scheme))) {
-    const beginnings = schemes.map((scheme) => `${scheme}//`).join(' or ')
-    const advice = text.startsWith('jdbc:') ? ': leave out jdbc:' : ''
-    throw new ConfigError(`${what}: a URL that begins with ${beginnings} expected${advice}`)
-  }
-  const url = URL.canParse(text) ? new URL(text) : undefined
-  // One of these characters in a password ends the host early, so that a part of the password would be dialled.
-  if (!url || /#.*@/.test(text) || (url.username === '' && /^[^=]*@/.test(url.pathname + url.search)))
-    throw new ConfigError(
-      `${what}: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F, or give the password separately`,
-    )
-  if (url.hostname.includes(','))
-    throw new ConfigError(`${what}: a URL names one host. For a Redis or NATS cluster, give a list of URLs`)
-  url.username = encodeURIComponent(decoded(url.username))
-  url.password = encodeURIComponent(decoded(url.password))
-  return url
-}
-
-/** Decodes a part of a URL. A text with a bare % was never encoded, and is taken as it stands. */
-export function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part)
-  } catch {
-    return part
-  }
-}
-
-/** The host as a socket takes it, without the brackets of an IPv6 address. */
-export function hostOf({ hostname }: URL): string {
-  return hostname.replace(/^\[|\]$/g, '')
-}
 
 /** What a connection's settings amount to. With 'unverified', it accepts any certificate or one for another name. */
 export type Protection = 'none' | 'unverified' | 'verified'
@@ -49,7 +11,7 @@ const ABOUT_VERIFICATION = /verif|check|cert|ca$|ca_?(file|path)/i
 const WAIVER = /insecure|skip|disable|trust|no_?verif/i
 
 /** Whether the value of a parameter declines what the parameter offers, or does not insist on it. */
-export function isOff(value: string): boolean {
+function isOff(value: string): boolean {
   const mode = tlsModeOf(value)
   return mode === 'off' || mode === 'preferred'
 }

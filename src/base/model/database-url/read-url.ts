@@ -1,0 +1,61 @@
+/** Reads the URL of a database for backends, saves and backups alike. No message repeats the URL, which may hold a password. */
+import { ConfigError } from '../errors.js'
+
+/** The parameters with which the clients take a host or a socket, in place of one before the path. */
+const PLACES = ['host', 'hostaddr', 'service', 'socketPath']
+/** A user without a host, as in `postgres://game@/game?host=/run`. The clients take that, and `URL` does not. */
+const USER_WITHOUT_HOST = /^([^/]*\/\/[^/?#]*@)(?=\/)/
+
+export interface UrlRules {
+  /** Names the setting in messages. */
+  readonly what: string
+  readonly schemes: readonly string[]
+  /** Whether options beside the URL name the host or the socket. */
+  readonly isPlacedElsewhere?: boolean
+}
+
+/** Parses a URL, and normalises the encoding of its user name and password. @throws ConfigError */
+export function readDatabaseUrl(text: string, { isPlacedElsewhere, schemes, what }: UrlRules): URL {
+  const scheme = schemes.find((each) => text.toLowerCase().startsWith(each))
+  if (scheme === undefined) {
+    const beginnings = schemes.map((each) => `${each}//`).join(' or ')
+    const advice = text.startsWith('jdbc:') ? ': leave out jdbc:' : ''
+    throw new ConfigError(`${what}: a URL that begins with ${beginnings} expected${advice}`)
+  }
+  const standard = text.replace(USER_WITHOUT_HOST, '$1localhost')
+  const url = URL.canParse(standard) ? new URL(standard) : undefined
+  // One of these characters in a password ends the host early, so that a part of the password would be dialled.
+  if (!url || /#.*@/.test(text) || (url.username === '' && /^[^=]*@/.test(url.pathname + url.search)))
+    throw new ConfigError(
+      `${what}: the URL cannot be read. Check its host and port, and write # / ? in a password as %23 %2F %3F, or give the password separately`,
+    )
+  if (url.hostname.includes(','))
+    throw new ConfigError(`${what}: a URL names one host. For a Redis or NATS cluster, give a list of URLs`)
+  // Each driver would choose this machine, so that every server had a database of its own.
+  if (!isPlacedElsewhere && (url.hostname === '' || standard !== text) && !namesPlaceOtherwise(url))
+    throw new ConfigError(
+      `${what}: the URL names no host or socket. Write the host after two slashes, as in ${scheme}//localhost`,
+    )
+  url.username = encodeURIComponent(decoded(url.username))
+  url.password = encodeURIComponent(decoded(url.password))
+  return url
+}
+
+function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL): boolean {
+  if (protocol === 'socket:') return pathname.startsWith('/')
+  return /^(postgres|pg|mariadb|mysql)/.test(protocol) && PLACES.some((name) => searchParams.get(name))
+}
+
+/** Decodes a part of a URL. A text with a bare % was never encoded, and is taken as it stands. */
+export function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part)
+  } catch {
+    return part
+  }
+}
+
+/** The host as a socket takes it, without the brackets of an IPv6 address. */
+export function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, '')
+}
