@@ -8,9 +8,10 @@ import type { Failure } from './write-state.js'
 
 /**
  * The SQLSTATEs of a database that takes no writes for now, although it may answer reads: a lost connection, a read-only
- * transaction, a deadlock, a lack of resources, a lock that is not available, a timeout or a shutdown, and an I/O error.
+ * transaction, a deadlock, a lack of resources, a lock that is not available, a timeout or a shutdown, and an I/O error. An
+ * exhausted sequence (2200H) and PostgreSQL's guards against wraparound (54000) stop everybody's writes too.
  */
-const UNAVAILABLE_STATES = /^(08|25006|40|53|55P03|57|58|70100)/
+const UNAVAILABLE_STATES = /^(08|2200H|25006|40|53|54000|55P03|57|58|70100)/
 
 /** MariaDB and MySQL report the same troubles under a general SQLSTATE. */
 const UNAVAILABLE_NUMBERS: ReadonlySet<unknown> = new Set([
@@ -24,8 +25,14 @@ const UNAVAILABLE_NUMBERS: ReadonlySet<unknown> = new Set([
   3572, // ER_LOCK_NOWAIT
 ])
 
-/** Bad data, a violated constraint and an exceeded limit, as when a `jsonb` column meets a NUL. */
-const CONTENT_STATES = /^(22|23|54)/
+/** Bad data, as when a `jsonb` column meets a NUL, a violated constraint, and nesting that is too deep. */
+const CONTENT_STATES = /^(22(?!00H)|23|54001)/
+
+/**
+ * PostgreSQL also reports a value that is too large for `jsonb` or for an index as 54000. The name of the routine tells these from
+ * its guards, and unlike the message it is never translated.
+ */
+const CONTENT_ROUTINES = /jsonb|^checkStringLen$|^index_form_tuple|^_bt_check_third_page$/i
 
 /** This error has the SQLSTATE of a lost connection, but the same save would cause it again. */
 const ER_NET_PACKET_TOO_LARGE = 1153
@@ -43,21 +50,28 @@ export function isUnavailable({ kind }: Failure): boolean {
 
 /** Whether the store has refused what the save contains. The error of a cut has that of the database as its cause. */
 export function isRefusedContent(error: unknown): boolean {
-  const { number, state } = codesOf(error instanceof SaveCallbackError ? error.cause : error)
-  return (
-    error instanceof InvalidArgumentError || CONTENT_STATES.test(state) || number === ER_NET_PACKET_TOO_LARGE
-  )
+  const codes = codesOf(error instanceof SaveCallbackError ? error.cause : error)
+  return error instanceof InvalidArgumentError || CONTENT_STATES.test(codes.state) || isTooLarge(codes)
 }
 
 function isOfUnavailableDatabase(error: unknown): boolean {
-  const { number, state } = codesOf(error)
-  if (number === ER_NET_PACKET_TOO_LARGE) return false
-  return UNAVAILABLE_STATES.test(state) || UNAVAILABLE_NUMBERS.has(number)
+  const codes = codesOf(error)
+  return !isTooLarge(codes) && (UNAVAILABLE_STATES.test(codes.state) || UNAVAILABLE_NUMBERS.has(codes.number))
+}
+
+function isTooLarge({ number, routine, state }: Codes): boolean {
+  return number === ER_NET_PACKET_TOO_LARGE || (state === '54000' && CONTENT_ROUTINES.test(String(routine)))
+}
+
+interface Codes {
+  readonly state: string
+  readonly number?: unknown
+  readonly routine?: unknown
 }
 
 /** Reads an error of `mysql2` or `pg`. The codes of any other error mean something else, and are left out. */
-function codesOf(error: unknown): { readonly state: string; readonly number?: unknown } {
-  const { code, errno, severity, sqlState } = (error ?? {}) as Record<string, unknown>
+function codesOf(error: unknown): Codes {
+  const { code, errno, routine, severity, sqlState } = (error ?? {}) as Record<string, unknown>
   if (typeof sqlState === 'string') return { state: sqlState, number: errno }
-  return { state: typeof code === 'string' && severity !== undefined ? code : '' }
+  return { state: typeof code === 'string' && severity !== undefined ? code : '', routine }
 }
