@@ -18,11 +18,18 @@ t.test(
     const lines = async (pattern: RegExp) =>
       (await metrics.render()).split('\n').filter((line) => !line.startsWith('#') && pattern.test(line))
     await mesh.pass(5_000)
+    const atStart = await lines(/logins_total|short_takes_total/)
+    t.same(
+      atStart.filter((line) => !line.endsWith(' 0')),
+      [],
+    )
+    t.ok(atStart.includes('silo_mesh_logins_total{save="player",outcome="SAVE_IN_USE"} 0'))
     const { begin, call, runner } = gameOf(mesh, node)
     const { mark: session, position } = await call({ op: 'saves.open', scope: { player: 'ann' } })
     await call({ op: 'saves.confirm', session, position })
     await call(move('take', GEM, 1, { session }))
-    t.strictSame(await lines(/logins_total|open_sessions|short_takes_total/), [
+    t.equal((await lines(/logins_total|short_takes_total/)).length, atStart.length, 'no counter appears late')
+    t.strictSame(await lines(/(logins|short_takes)_total.* [1-9]|open_sessions/), [
       'silo_mesh_logins_total{save="player",outcome="opened"} 1',
       'silo_mesh_open_sessions{save="player"} 1',
       'silo_mesh_open_sessions{save="world"} 0',

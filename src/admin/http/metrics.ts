@@ -112,7 +112,7 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
     seconds(withdrawals.oldestMs),
   ),
   logins_total: {
-    help: 'Loads of players and worlds, also through the game API. The outcome is opened, taken-over, the code of an error, or game-error.',
+    help: 'Loads of players and worlds, also through the game API. The outcome is opened, taken-over, the code of an error, other-error for an unusual code, or game-error.',
     labels: ['save', 'outcome'],
     read: ({ logins }) => logins,
   },

@@ -35,6 +35,8 @@ export class WriteHistory {
   sample(): void {
     const members = new Set(this.core.view.holders())
     for (const server of this.writesBy.keys()) if (!members.has(server)) this.writesBy.delete(server)
+    // A member that has not written yet counts too, or its first writes would be missing from every rate.
+    for (const server of members) if (!this.writesBy.has(server)) this.writesBy.set(server, 0)
     for (const partition of this.core.partitions()) {
       for (const state of partition.replicas()) {
         const server = serverOfReplica(state.replica)
