@@ -12,6 +12,7 @@ import type {
 } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { armLimit } from '../../base/util/deadline.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
 import { backendAddress, serverAtBackend } from '../../mesh/link/backend-address.js'
 import {
   CONVERSATION_ID_BYTES,
@@ -145,10 +146,16 @@ export class MessageNetwork implements Network {
     for (const channel of [...this.channels.values()]) channel.destroy(reason)
   }
 
-  private take({ from, conversation, packet }: Envelope): MessageChannel | undefined {
+  private take({ from, conversation, handshake, packet }: Envelope): MessageChannel | undefined {
     const key = keyOf(from, conversation)
     const channel = this.channels.get(key)
     const dial = this.dials.get(key)
+    // A mailbox outlasts a restart, so it may hold the opening and the hello of a dial that this server's former run has answered
+    // with another key. The proof in that hello would fail as if the secrets differed.
+    if (channel && handshake && !sameBytes(handshake, channel.handshakeHash)) {
+      channel.destroy('the conversation began with an earlier run of this server')
+      return undefined
+    }
     if (packet.kind === 'accept') {
       if (dial) dial.accepted(packet.publicKey, packet.nonce)
       else if (!channel) this.post(from, conversation, { kind: 'reset' })
@@ -194,7 +201,10 @@ export class MessageNetwork implements Network {
       remotePublicKey: publicKey,
       handshakeHash: hash,
       remoteAddress: backendAddress(server, this.options.scheme),
-      post: (packet) => this.post(server, conversation, packet),
+      post: (packet) => {
+        const isFirstPart = packet.kind === 'part' && packet.number === 1
+        this.post(server, conversation, packet, isFirstPart ? hash : undefined)
+      },
       onEnd: () => this.channels.delete(key),
     })
     this.channels.set(key, channel)
@@ -210,9 +220,9 @@ export class MessageNetwork implements Network {
       this.timer = this.options.environment.scheduler.after(TICK_MS, () => this.tick())
   }
 
-  private post(to: string, conversation: Uint8Array, packet: Packet): void {
+  private post(to: string, conversation: Uint8Array, packet: Packet, handshake?: Uint8Array): void {
     const from = this.options.alias?.() ?? this.options.serverId
-    this.options.post({ to, bytes: encodeEnvelope({ from, conversation, packet }) })
+    this.options.post({ to, bytes: encodeEnvelope({ from, conversation, packet, handshake }) })
   }
 }
 

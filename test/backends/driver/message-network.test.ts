@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
+import { decodeEnvelope, encodeEnvelope } from '../../../src/backends/driver/core/packet.js'
 import { MessageNetwork } from '../../../src/backends/driver/message-network.js'
 import type { ServerMessage } from '../../../src/base/ports/backend.js'
 import type { KeyPair, Network } from '../../../src/base/ports/environment.js'
@@ -8,6 +9,7 @@ import { keyPairFromSeed } from '../../../src/platform/key-pair.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { networkConformance } from '../../../src/testing/network-conformance.js'
 import { defineIn } from '../../define-in.js'
+import { until } from '../../until.js'
 
 const keyPair = (number: number): KeyPair => keyPairFromSeed(new Uint8Array(32).fill(number))
 const STEP_MS = 10
@@ -68,3 +70,57 @@ for (const fault of [0, 5]) {
     },
   )
 }
+
+t.test('a restarted server hears nothing of a dial that its former run has answered', async (t) => {
+  const mailbox: Uint8Array[] = []
+  const near = new MessageNetwork({ environment, serverId: 'near', post: ({ bytes }) => mailbox.push(bytes) })
+  t.teardown(() => near.stop())
+  const runOfFar = async (key: number) => {
+    const heard: string[] = []
+    const far = new MessageNetwork({
+      environment,
+      serverId: 'far',
+      post: ({ bytes }) => near.arrived([bytes]),
+    })
+    t.teardown(() => far.stop())
+    const { address } = await far.listen({
+      host: 'far',
+      port: 0,
+      keyPair: keyPair(key),
+      handshakeTimeoutMs: 60_000,
+      onChannel: (channel) =>
+        channel.setHandler({
+          message: () => heard.push('message'),
+          drain: () => {},
+          closed: () => heard.push('closed'),
+        }),
+    })
+    return { address, far, heard }
+  }
+  const former = await runOfFar(2)
+  const dialled = near.dial({ address: former.address, keyPair: keyPair(1), handshakeTimeoutMs: 60_000 })
+  former.far.arrived([...mailbox])
+  ;(await dialled).send(Buffer.from('hello'))
+  const left = [...mailbox]
+  former.far.arrived(left)
+  await until(() => former.heard.length > 0)
+  t.same(former.heard, ['message'])
+
+  const restarted = await runOfFar(3)
+  restarted.far.arrived(left)
+  await until(() => restarted.heard.length > 0)
+  t.same(restarted.heard, ['closed'])
+})
+
+t.test('the handshake follows the fields of a first part, which 0.10.0 sends without it', async (t) => {
+  const packet = { kind: 'part', number: 1, more: false, bytes: Uint8Array.of(7) } as const
+  const fields = `01616150${'00'.repeat(16)}0201f44107`
+  for (const [handshake, hex] of [
+    [undefined, `87${fields}`],
+    [new Uint8Array(32).fill(9), `88${fields}5820${'09'.repeat(32)}`],
+  ] as const) {
+    const bytes = encodeEnvelope({ from: 'a', conversation: new Uint8Array(16), packet, handshake })
+    t.equal(Buffer.from(bytes).toString('hex'), hex)
+    t.equal(decodeEnvelope(bytes).handshake?.length, handshake?.length)
+  }
+})

@@ -32,16 +32,22 @@ export interface Envelope {
   /** A random id chosen by the dialler. */
   readonly conversation: Uint8Array
   readonly packet: Packet
+  /** With the first part of a conversation, the hash of the handshake as its sender knows it. Version 0.10.0 neither sends nor reads it. */
+  readonly handshake?: Uint8Array | undefined
 }
 
 export const CONVERSATION_ID_BYTES = 16
 export const NONCE_BYTES = 16
 const PUBLIC_KEY_BYTES = 32
+const HANDSHAKE_BYTES = 32
+/** The position of `handshake`, which follows the fields of a part. */
+const HANDSHAKE_AT = 7
 const FORMAT = 1
 const KINDS = ['open', 'accept', 'part', 'end', 'received', 'reset'] as const
 
-export function encodeEnvelope({ from, conversation, packet }: Envelope): Uint8Array {
-  return encodeMessage([FORMAT, from, conversation, KINDS.indexOf(packet.kind), ...fieldsOf(packet)])
+export function encodeEnvelope({ from, conversation, handshake, packet }: Envelope): Uint8Array {
+  const fields = [FORMAT, from, conversation, KINDS.indexOf(packet.kind), ...fieldsOf(packet)]
+  return encodeMessage(handshake ? [...fields, handshake] : fields)
 }
 
 function fieldsOf(packet: Packet): (number | boolean | Uint8Array)[] {
@@ -69,6 +75,10 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
     from: expectString(fields[1], MAX_SERVER_ID_LENGTH, 'envelope.from'),
     conversation: expectBytesOf(fields[2], CONVERSATION_ID_BYTES, 'envelope.conversation'),
     packet: packetOf(kind, fields.slice(4)),
+    handshake:
+      fields.length > HANDSHAKE_AT
+        ? expectBytesOf(fields[HANDSHAKE_AT], HANDSHAKE_BYTES, 'envelope.handshake')
+        : undefined,
   }
 }
 
