@@ -3,7 +3,7 @@ import type { Environment } from '../base/ports/environment.js'
 import { queueStandardError, writeStandardError } from '../platform/log-file.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
-import { endOfSupervision, type Interruption, interruption } from './signals.js'
+import { endOfSupervision, type Interruption, interruption, killProcess } from './signals.js'
 
 /** Where text goes. */
 export interface TextSink {
@@ -51,9 +51,4 @@ export function processContext(): CommandContext {
 
 export function exitProcess(code: number): never {
   process.exit(code)
-}
-
-/** Ends the process although a write hangs. `process.exit` would wait for the thread that makes it. */
-export function killProcess(): void {
-  process.kill(process.pid, 'SIGKILL')
 }

@@ -30,7 +30,7 @@ export function interruption(clock: Clock): Interruption {
     if (clock.monotonicMs() - firstMs < SAME_SIGNAL_MS) return
     release()
     // Windows cannot send SIGHUP or SIGBREAK.
-    process.kill(process.pid, process.platform === 'win32' ? 'SIGTERM' : name)
+    killProcess(process.platform === 'win32' ? 'SIGTERM' : name)
   }
   for (const name of SIGNALS) process.on(name, onSignal)
   return { signal: abort.signal, release }
@@ -47,8 +47,15 @@ export function endOfSupervision(scheduler: Scheduler, stopMs: number): Interrup
   process.stderr.on('error', () => undefined)
   const onEnd = () => {
     abort.abort('end of standard input')
-    scheduler.after(stopMs, () => process.kill(process.pid, 'SIGKILL'))
+    scheduler.after(stopMs, killProcess)
   }
   process.stdin.on('end', onEnd).on('error', onEnd).resume()
   return { signal: abort.signal, release: () => void process.stdin.destroy() }
+}
+
+/** Ends the process although a write hangs. `process.exit` would wait for the thread that makes it. */
+export function killProcess(signal: NodeJS.Signals = 'SIGKILL'): void {
+  // Linux discards the signals that process 1 of a container sends to itself. The C library's abort then provokes a fault, which counts.
+  if (process.pid === 1) process.abort()
+  process.kill(process.pid, signal)
 }

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -29,3 +29,27 @@ t.test(
     t.ok(existsSync(join(directory, 'data/control.sock')), 'no synchronous removal has risked the thread')
   },
 )
+
+const AS_PROCESS_1 = ['--map-root-user', '--pid', '--fork', '--kill-child']
+const withoutNamespaces =
+  spawnSync('unshare', [...AS_PROCESS_1, 'true']).status !== 0 && 'service missing: unshare'
+
+t.test('process 1 of a container ends although a write hangs', { skip: withoutNamespaces }, async (t) => {
+  const directory = await temporaryDirectory(t)
+  execFileSync('mkfifo', [join(directory, 'fifo')])
+  const program = `
+    const { killProcess } = await import(${JSON.stringify(new URL('../../src/terminal/signals.js', import.meta.url))})
+    void (await import('node:fs/promises')).open('fifo')
+    killProcess()
+    console.log('survived')`
+  const words = [...AS_PROCESS_1, process.execPath, '--input-type=module', '-e', program]
+  const ran = spawnSync('unshare', words, {
+    cwd: directory,
+    encoding: 'utf8',
+    timeout: 30_000,
+    killSignal: 'SIGKILL',
+  })
+  t.equal(ran.error, undefined)
+  t.equal(ran.stdout, '')
+  t.match(ran.stderr, /killProcess/)
+})
