@@ -13,6 +13,15 @@ export function toDiskError(operation: string, path: string, cause: unknown): Di
   return new DiskError(message, { cause })
 }
 
+/** Runs a system call. @throws DiskError */
+export async function attempt<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work()
+  } catch (error) {
+    throw toDiskError(operation, path, error)
+  }
+}
+
 /** Loggers print the cause of an error with all its fields. */
 function hidePassword(error: Error & { path?: string; dest?: string }): void {
   const { path } = error

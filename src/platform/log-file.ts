@@ -1,8 +1,12 @@
 import { fstatSync, write, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
 import type { Logger } from '../base/model/logger.js'
+import { DiskThread, NEEDS_DISK_THREADS } from './disk-thread.js'
 
 /** Lines beyond this are left out while the file takes none. */
 const MAX_QUEUED_BYTES = 1024 * 1024
+/** How long an exit waits for the lines that are being written. */
+const EXIT_WAIT_MS = 5_000
 
 export interface FileWrites {
   /** Resolves with the number of bytes that the file has taken. */
@@ -88,16 +92,27 @@ export function queueStandardError(logger: Logger): void {
   const { fd } = process.stderr
   // After a plain stat of a pipe, imports would not follow the symbolic links of pnpm (nodejs/node#51142).
   if (ofProcess || fd === undefined || !fstatSync(fd, { bigint: true }).isFile()) return
+  // The log shares no thread with the data directory, whose hang it has to report.
+  const thread = NEEDS_DISK_THREADS ? new DiskThread() : undefined
+  thread?.started.catch((error: unknown) => {
+    ofProcess?.flush()
+    ofProcess = undefined
+    logger.error(
+      { error },
+      'the log has no thread of its own, so a hung disk under it would freeze the process',
+    )
+  })
   const file: FileWrites = {
-    write: (bytes) =>
-      new Promise((resolve, reject) =>
-        write(fd, bytes, (error, taken) => (error ? reject(error) : resolve(taken))),
-      ),
+    write: async (bytes) =>
+      thread?.write(fd, [bytes], null) ?? (await promisify(write)(fd, bytes)).bytesWritten,
     writeSync: (bytes) => void writeSync(fd, bytes),
   }
   const log = new LogFile(file, (lines) =>
     logger.error({ lines }, 'this log lacks lines, because its file could not be written'),
   )
-  process.once('exit', () => log.exit())
+  process.once('exit', () => {
+    thread?.finishNow(EXIT_WAIT_MS)
+    log.exit()
+  })
   ofProcess = log
 }

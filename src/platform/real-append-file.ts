@@ -1,7 +1,8 @@
 import fs from 'node:fs'
 import { DiskError } from '../base/model/errors.js'
 import type { AppendFile } from '../base/ports/environment.js'
-import { toDiskError } from './disk-errors.js'
+import { attempt, toDiskError } from './disk-errors.js'
+import type { FileCalls } from './file-calls.js'
 
 /** Vectors in one call to the kernel: IOV_MAX of Linux and macOS. */
 const MAX_VECTORS = 1024
@@ -17,12 +18,14 @@ const MAX_SYNCHRONOUS_WRITE_BYTES = 256 * 1024
  */
 const SYNCHRONOUS_FLAG = process.platform === 'linux' ? fs.constants.O_DSYNC : undefined
 
+const FILE_MODE = 0o600
 const ZEROS = new Uint8Array(64 * 1024)
 
 type Done = (error: DiskError | undefined) => void
 
 /** Appends at an explicit position, so that after a failed write the next one cannot land behind garbage. */
 export class RealAppendFile implements AppendFile {
+  readonly #calls: FileCalls
   readonly #path: string
   readonly #descriptor: number
   /** A second descriptor for the file, opened with O_DSYNC. */
@@ -42,27 +45,30 @@ export class RealAppendFile implements AppendFile {
   #syncFailure: DiskError | undefined
 
   private constructor(open: {
+    readonly calls: FileCalls
     readonly path: string
     readonly descriptor: number
     readonly synchronous: number | undefined
     readonly size: number
   }) {
+    this.#calls = open.calls
     this.#path = open.path
     this.#descriptor = open.descriptor
     this.#synchronousDescriptor = open.synchronous
     this.#size = open.size
   }
 
-  static async open(path: string): Promise<RealAppendFile> {
+  static async open(calls: FileCalls, path: string): Promise<RealAppendFile> {
     const { O_RDWR, O_CREAT } = fs.constants
-    const descriptor = await openDescriptor(path, O_RDWR | O_CREAT)
+    const open = (flags: number) => attempt('open', path, () => calls.open(path, flags, FILE_MODE))
+    const descriptor = await open(O_RDWR | O_CREAT)
     try {
-      const size = await sizeOf(path, descriptor)
-      const synchronous =
-        SYNCHRONOUS_FLAG === undefined ? undefined : await openDescriptor(path, O_RDWR | SYNCHRONOUS_FLAG)
-      return new RealAppendFile({ path, descriptor, synchronous, size })
+      const { size } = await attempt('stat', path, () => calls.fstat(descriptor))
+      const synchronous = SYNCHRONOUS_FLAG === undefined ? undefined : await open(O_RDWR | SYNCHRONOUS_FLAG)
+      return new RealAppendFile({ calls, path, descriptor, synchronous, size })
     } catch (error) {
-      fs.close(descriptor, () => {})
+      // The first error is the one that says what is wrong.
+      await calls.close(descriptor).catch(() => undefined)
       throw error
     }
   }
@@ -110,25 +116,27 @@ export class RealAppendFile implements AppendFile {
     const from = Math.max(this.#size, this.#reservedEnd)
     const to = this.#size + bytes
     this.#reserving = true
-    const end = () => {
+    void this.#writeZeros(from, to).then(() => {
       this.#reserving = false
       const next = this.#afterReserving
       this.#afterReserving = undefined
       next?.()
-    }
-    fs.writev(this.#descriptor, zeros(to - from), from, (error, written) => {
-      if (error !== null || written < to - from) {
-        // The disk is full, or nearly. The space is left for appends, which find out themselves.
-        this.#mayReserve = false
-        fs.ftruncate(this.#descriptor, from, end)
-        return
-      }
-      fs.fdatasync(this.#descriptor, (error) => {
-        if (error === null) this.#reservedEnd = to
-        else this.#syncFailure = toDiskError('sync', this.#path, error)
-        end()
-      })
     })
+  }
+
+  async #writeZeros(from: number, to: number): Promise<void> {
+    const written = await this.#calls.writev(this.#descriptor, zeros(to - from), from).catch(() => 0)
+    if (written < to - from) {
+      // The disk is full, or nearly. The space is left for appends, which find out themselves.
+      this.#mayReserve = false
+      return this.#trimZeros(from)
+    }
+    try {
+      await this.#calls.fdatasync(this.#descriptor)
+      this.#reservedEnd = to
+    } catch (error) {
+      this.#syncFailure = toDiskError('sync', this.#path, error)
+    }
   }
 
   truncate(size: number): Promise<void> {
@@ -140,15 +148,14 @@ export class RealAppendFile implements AppendFile {
 
   #truncate(size: number, done: Done): void {
     this.#unsynced = true
-    fs.ftruncate(this.#descriptor, size, (error) => {
-      if (error !== null) {
-        done(toDiskError('truncate', this.#path, error))
-        return
-      }
-      this.#size = size
-      this.#reservedEnd = size
-      this.#synchronize(done)
-    })
+    this.#calls.ftruncate(this.#descriptor, size).then(
+      () => {
+        this.#size = size
+        this.#reservedEnd = size
+        this.#synchronize(done)
+      },
+      (error: unknown) => done(toDiskError('truncate', this.#path, error)),
+    )
   }
 
   async close(): Promise<void> {
@@ -156,9 +163,8 @@ export class RealAppendFile implements AppendFile {
     if (this.#busy) throw new DiskError(`close of ${this.#path} while a write is in flight`)
     this.#closed = true
     await this.#dropReserved()
-    const synchronous = this.#synchronousDescriptor
-    if (synchronous !== undefined) await closeDescriptor(this.#path, synchronous)
-    await closeDescriptor(this.#path, this.#descriptor)
+    for (const descriptor of [this.#synchronousDescriptor, this.#descriptor])
+      if (descriptor !== undefined) await attempt('close', this.#path, () => this.#calls.close(descriptor))
   }
 
   #exclusively(work: (done: Done) => void): Promise<void> {
@@ -184,40 +190,41 @@ export class RealAppendFile implements AppendFile {
       return
     }
     const part = vectors.length > MAX_VECTORS ? vectors.slice(0, MAX_VECTORS) : vectors
-    fs.writev(descriptor, part, this.#size, (error, written) => {
-      if (error !== null) {
-        done(toDiskError('write', this.#path, error))
-        return
-      }
-      if (written === 0) {
-        done(new DiskError(`write ${this.#path}: the system accepts no bytes and gives no reason`))
-        return
-      }
-      this.#size += written
-      this.#write(descriptor, withoutFirst(vectors, written), done)
-    })
+    this.#calls.writev(descriptor, part, this.#size).then(
+      (written) => {
+        if (written === 0) {
+          done(new DiskError(`write ${this.#path}: the system accepts no bytes and gives no reason`))
+          return
+        }
+        this.#size += written
+        this.#write(descriptor, withoutFirst(vectors, written), done)
+      },
+      (error: unknown) => done(toDiskError('write', this.#path, error)),
+    )
   }
 
-  /**
-   * Trims the preallocated zeros. This is optional, since readers accept trailing zeros after a failure or a crash.
-   */
   async #dropReserved(): Promise<void> {
     if (this.#reserving) {
       await new Promise<void>((resolve) => {
         this.#afterReserving = resolve
       })
     }
-    if (this.#reservedEnd <= this.#size) return
-    await new Promise<void>((resolve) => {
-      fs.ftruncate(this.#descriptor, this.#size, () => resolve())
-    })
+    if (this.#reservedEnd > this.#size) await this.#trimZeros(this.#size)
+  }
+
+  /** This may fail, since readers accept trailing zeros, as they must after a crash. */
+  #trimZeros(size: number): Promise<void> {
+    return this.#calls.ftruncate(this.#descriptor, size).catch(() => undefined)
   }
 
   #synchronize(done: Done): void {
-    fs.fdatasync(this.#descriptor, (error) => {
-      if (error === null) this.#unsynced = false
-      done(error === null ? undefined : toDiskError('sync', this.#path, error))
-    })
+    this.#calls.fdatasync(this.#descriptor).then(
+      () => {
+        this.#unsynced = false
+        done(undefined)
+      },
+      (error: unknown) => done(toDiskError('sync', this.#path, error)),
+    )
   }
 }
 
@@ -240,31 +247,4 @@ function zeros(bytes: number): Uint8Array[] {
   const vectors = Array.from({ length: Math.floor(bytes / ZEROS.length) }, () => ZEROS)
   const rest = bytes % ZEROS.length
   return rest === 0 ? vectors : [...vectors, ZEROS.subarray(0, rest)]
-}
-
-function openDescriptor(path: string, flags: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    fs.open(path, flags, 0o600, (error, descriptor) => {
-      if (error === null) resolve(descriptor)
-      else reject(toDiskError('open', path, error))
-    })
-  })
-}
-
-function sizeOf(path: string, descriptor: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    fs.fstat(descriptor, (error, stats) => {
-      if (error === null) resolve(stats.size)
-      else reject(toDiskError('stat', path, error))
-    })
-  })
-}
-
-function closeDescriptor(path: string, descriptor: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    fs.close(descriptor, (error) => {
-      if (error === null || error === undefined) resolve()
-      else reject(toDiskError('close', path, error))
-    })
-  })
 }

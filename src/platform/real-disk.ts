@@ -10,11 +10,13 @@ import type {
 } from '../base/ports/environment.js'
 import { acquireDirectoryLock } from './directory-lock.js'
 import { placeOfDirectory } from './directory-place.js'
-import { toDiskError } from './disk-errors.js'
+import { attempt, toDiskError } from './disk-errors.js'
 import { diskSpace } from './disk-space.js'
+import { type FileCalls, onOwnThreads, onSharedThreads } from './file-calls.js'
 import { isOpenToOthers } from './file-mode.js'
 import { despiteScanners } from './held-files.js'
 import { RealAppendFile } from './real-append-file.js'
+import { RealReadFile } from './real-read-file.js'
 import { syncHandle } from './sync-handle.js'
 
 /** Files are for the server's own user only: they hold its state and its keys. */
@@ -42,11 +44,12 @@ function warnOnce(path: string, { message }: Error): void {
 
 /** The machine's file system. */
 class RealDisk implements Disk {
+  /** Saves in a folder and short commands lock nothing, and so start no thread. */
+  #calls: FileCalls = onSharedThreads
+
   /** Creates missing parents too, and makes all of them durable. */
   async makeDirectory(path: string): Promise<void> {
-    const first = await attempt('create directory', path, () =>
-      fs.promises.mkdir(path, { recursive: true, mode: DIRECTORY_MODE }),
-    )
+    const first = await attempt('create directory', path, () => this.#calls.mkdir(path, DIRECTORY_MODE))
     if (first === undefined) return
     // Each new directory has its name in its parent: sync all parents, from the innermost to that of the first created.
     const top = dirname(resolve(first))
@@ -57,50 +60,45 @@ class RealDisk implements Disk {
   }
 
   async list(path: string): Promise<string[]> {
-    return (await attempt('list', path, () => fs.promises.readdir(path))).sort()
+    return (await attempt('list', path, () => this.#calls.readdir(path))).sort()
   }
 
   openAppend(path: string): Promise<AppendFile> {
-    return RealAppendFile.open(path)
+    return RealAppendFile.open(this.#calls, path)
   }
 
-  async openRead(path: string): Promise<ReadFile> {
-    const handle = await attempt('open', path, () => fs.promises.open(path, 'r'))
-    try {
-      const { size } = await handle.stat()
-      return new RealReadFile(path, handle, size)
-    } catch (error) {
-      await handle.close()
-      throw toDiskError('stat', path, error)
-    }
+  openRead(path: string): Promise<ReadFile> {
+    return RealReadFile.open(this.#calls, path)
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await attempt('rename', from, () => despiteScanners(() => fs.promises.rename(from, to)))
+    await attempt('rename', from, () => despiteScanners(() => this.#calls.rename(from, to)))
   }
 
   async remove(path: string): Promise<void> {
-    await attempt('remove', path, () => despiteScanners(() => fs.promises.unlink(path)))
+    await attempt('remove', path, () => despiteScanners(() => this.#calls.unlink(path)))
   }
 
   async syncDirectory(path: string): Promise<void> {
     // Windows cannot open a directory for that; NTFS journals its names by itself.
     if (process.platform === 'win32') return
     await attempt('sync directory', path, async () => {
-      const handle = await fs.promises.open(path, 'r')
+      const descriptor = await this.#calls.open(path, fs.constants.O_RDONLY)
       try {
-        await syncHandle(handle)
+        await this.#calls.fsync(descriptor)
       } catch (error) {
         // Network and shared mounts have no sync of a directory. There is no other way to make a name durable.
         if (!NO_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error
         warnOnce(path, error as Error)
       } finally {
-        await handle.close()
+        await this.#calls.close(descriptor)
       }
     })
   }
 
+  /** Whoever locks a directory runs a server in it, which must outlast a hang of that disk. */
   lock(path: string): Promise<DiskLock> {
+    this.#calls = onOwnThreads
     return acquireDirectoryLock(path)
   }
 
@@ -117,76 +115,12 @@ class RealDisk implements Disk {
   }
 }
 
-class RealReadFile implements ReadFile {
-  readonly #path: string
-  readonly #handle: fs.promises.FileHandle
-  #isClosed = false
-  readonly size: number
-
-  constructor(path: string, handle: fs.promises.FileHandle, size: number) {
-    this.#path = path
-    this.#handle = handle
-    this.size = size
-  }
-
-  async read(offset: number, length: number): Promise<Uint8Array> {
-    const wanted = Math.max(0, Math.min(length, this.size - offset))
-    const bytes = new Uint8Array(wanted)
-    let held = 0
-    while (held < wanted) {
-      const { bytesRead } = await attempt('read', this.#path, () =>
-        this.#handle.read(bytes, held, wanted - held, offset + held),
-      )
-      if (bytesRead === 0) break
-      held += bytesRead
-    }
-    return held === wanted ? bytes : bytes.subarray(0, held)
-  }
-
-  readNow(offset: number, length: number): Uint8Array {
-    const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.size - offset)))
-    let reopened: number | undefined
-    try {
-      if (this.#isClosed) reopened = fs.openSync(this.#path, 'r')
-      for (let held = 0; held < bytes.length; ) {
-        const bytesRead = fs.readSync(
-          reopened ?? this.#handle.fd,
-          bytes,
-          held,
-          bytes.length - held,
-          offset + held,
-        )
-        if (bytesRead === 0) return bytes.subarray(0, held)
-        held += bytesRead
-      }
-      return bytes
-    } catch (error) {
-      throw toDiskError('read', this.#path, error)
-    } finally {
-      if (reopened !== undefined) fs.closeSync(reopened)
-    }
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true
-    await attempt('close', this.#path, () => this.#handle.close())
-  }
-}
-
 /** Yields the names in any order, and reads a few at a time. `Disk.list` stalls the event loop on a very large directory. */
 export async function* namesInDirectory(path: string): AsyncIterable<string> {
   try {
     for await (const { name } of await fs.promises.opendir(path, { bufferSize: 256 })) yield name
   } catch (error) {
     throw toDiskError('list', path, error)
-  }
-}
-
-async function attempt<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work()
-  } catch (error) {
-    throw toDiskError(operation, path, error)
   }
 }
 

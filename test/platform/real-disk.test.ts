@@ -2,6 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import { hostname } from 'node:os'
+import { dirname } from 'node:path'
 import t, { type Test } from 'tap'
 import {
   DirectoryInUseError,
@@ -18,14 +19,18 @@ import { mountSmallDisk } from './small-disk.js'
 
 const disk = createRealDisk()
 
-t.test('conforms', async (t) => {
-  let tests = 0
-  diskConformance(defineIn(t), async () => {
-    const directory = `${t.testdir()}/${++tests}`
-    await disk.makeDirectory(directory)
-    return { disk, directory, passUntil: (operation) => operation, close: async () => undefined }
+for (const isLocking of [false, true])
+  t.test(`conforms on ${isLocking ? 'its own' : 'the shared'} threads`, async (t) => {
+    let tests = 0
+    diskConformance(defineIn(t), async () => {
+      const directory = `${t.testdir()}/${++tests}`
+      const own = createRealDisk()
+      await own.makeDirectory(directory)
+      // A disk that has locked a directory makes its calls on threads of its own.
+      const lock = isLocking ? await own.lock(dirname(directory)) : undefined
+      return { disk: own, directory, passUntil: (operation) => operation, close: async () => lock?.release() }
+    })
   })
-})
 
 t.test('what is left of the chunks after a short write', async (t) => {
   const vectors = [Uint8Array.of(1, 2, 3), Uint8Array.of(4), Uint8Array.of(5, 6)]
