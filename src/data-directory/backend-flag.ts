@@ -1,3 +1,4 @@
+import { parametersOf } from '../base/model/database-url/parameters.js'
 import { ConfigError } from '../base/model/errors.js'
 import { UsageError } from '../base/model/program-errors.js'
 import { type BackendSettings, hasPasswordIn, PASSWORD_VARIABLE } from '../node/config/backend-settings.js'
@@ -11,7 +12,7 @@ const SECRET = /pass|secret|token|credential|^key$|privatekey/i
 export function parseBackend(url: string): BackendSettings {
   const type = backendTypeOf(url)
   if (type === undefined) throw new UsageError(`--backend: ${BACKEND_URL_EXAMPLES}`)
-  if (hasPasswordIn(url))
+  if (hasPasswordIn(url) || parametersOf(url).some(({ key }) => /password|^pwd$/.test(key)))
     throw new UsageError(
       `--backend: a password in a flag shows in the process list. Leave it out, and ${HOW}`,
     )

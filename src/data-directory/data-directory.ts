@@ -26,7 +26,7 @@ export async function findDataDir(given: string | undefined, context: CommandCon
   if (only === undefined) {
     throw new UsageError(
       'no data directory here or above: give --data-dir, or found a mesh with `silo-mesh init --cluster <name> --server <name>`, or enter one with ' +
-        '`silo-mesh join <token> --server <name>`',
+        '`silo-mesh join - --server <name>`',
     )
   }
   if (others.length > 0)
@@ -57,7 +57,7 @@ export async function requireConfig(
   await requireFinishedRestore(disk, dataDir)
   throw new ConfigError(
     `${dataDir} has no ${CONFIG_NAME}: found a mesh there with \`silo-mesh init --cluster <name> --server <name>\`, or enter one with ` +
-      '`silo-mesh join <token> --server <name>`. If a game embeds this server, start the game instead',
+      '`silo-mesh join - --server <name>`. If a game embeds this server, start the game instead',
   )
 }
 

@@ -28,6 +28,8 @@ export interface CommandContext {
   readonly interruption: (supervisedStopMs?: number) => Interruption
   /** Ends the process although a write hangs. A context that does not own its process lacks it. */
   readonly killProcess?: () => void
+  /** Takes one of the process's arguments out of the process list, which every user of the machine can read. */
+  readonly hideArgument?: (secret: string) => void
   /** Keeps a sick disk under `stderr` from blocking or ending the process. The logger is told of the lines that this costs. */
   readonly queueStandardError?: (logger: Logger) => void
 }
@@ -41,6 +43,7 @@ export function processContext(): CommandContext {
     variables: process.env,
     environment,
     killProcess,
+    hideArgument,
     queueStandardError,
     interruption: (supervisedStopMs) =>
       supervisedStopMs === undefined
@@ -51,4 +54,10 @@ export function processContext(): CommandContext {
 
 export function exitProcess(code: number): never {
   process.exit(code)
+}
+
+/** The other arguments stay, since scripts may find a server by them. */
+function hideArgument(secret: string): void {
+  const words = process.argv.slice(2).map((word) => (word === secret ? '-' : word))
+  process.title = ['silo-mesh', ...words].join(' ')
 }

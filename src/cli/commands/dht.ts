@@ -45,7 +45,7 @@ async function serve(context: CommandContext, { dht = [], host, json, port }: Dh
       context.stdout.write(
         `${DHT_NODES} DHT nodes run at ${nodes.addresses.join(', ')}; Ctrl-C stops them.
 On the servers:  silo-mesh init … --swarm ${flags}
-and then:        silo-mesh join <token> --server <name>
+and then:        silo-mesh join - --server <name>
 `,
       )
     await whenAborted(signal)

@@ -42,7 +42,7 @@ of the Raft group. A voter may get a vote there, a non-voter (member) never does
 Where servers meet only at a backend, the token holds the mesh secret instead, and has no limits.`
 
 const NEXT = `On the other server:
-  silo-mesh join <token> --server <name>     or, out of the process list: ${TOKEN_VARIABLE}=… silo-mesh join --server <name>
+  silo-mesh join - --server <name>     and paste the token. A service takes it from ${TOKEN_VARIABLE}, without the -
 `
 
 export function addInvite(program: Command, context: CommandContext): void {

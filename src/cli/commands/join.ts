@@ -49,8 +49,8 @@ port of ${DEFAULT_LISTEN.slice(0, DEFAULT_LISTEN.lastIndexOf(':'))} at its first
 it does not listen, and the token says which backend. A password of the backend is not in the token: set
 ${PASSWORD_VARIABLE}.
 
-Who has the token can join. As an argument it shows in the process list and in the shell's history;
-to keep it out of both, give - and write it to stdin, or set ${TOKEN_VARIABLE}.
+Who has the token can join. Give - and paste it, or set ${TOKEN_VARIABLE}. The server hides a token that is its argument,
+but that stays in the shell's history, and in the arguments of whatever has started the server, such as sudo.
 
 Logs go to stderr: for eyes on a terminal, JSON elsewhere. SIGINT or SIGTERM stops the server properly: its
 writes are durable, and its peers know that it left. A second signal kills it, which loses nothing acknowledged either.`
@@ -134,6 +134,7 @@ async function join(
   argument: string | undefined,
   options: JoinOptions,
 ): Promise<number> {
+  if (argument !== undefined && argument !== '-') hideToken(context, argument)
   // Import first, so that a missing package is reported before anything is written.
   const { runInForeground } = await import('../foreground.js')
   const logger = await loggerFromVariables(context, options.logLevel, options.logFormat)
@@ -181,6 +182,15 @@ async function join(
   return hasLeft ? codeAfterLeave : ExitCode.ok
 }
 
+/** The server may run for months, and the token of a mesh on a backend holds the secret for good. @throws UsageError */
+function hideToken({ hideArgument, variables }: CommandContext, token: string): void {
+  hideArgument?.(token)
+  if (variables.npm_command === 'exec' && /^"?silo-mesh\b/.test(variables.npm_lifecycle_script ?? ''))
+    throw new UsageError(
+      `npx would show the token in the process list for as long as the server runs. Give - in its place and paste it, or set ${TOKEN_VARIABLE}`,
+    )
+}
+
 /**
  * Saves an automatically chosen port in the config, so that the servers find each other after all have restarted.
  */
@@ -205,17 +215,20 @@ async function readToken(
   argument: string | undefined,
   { server }: JoinOptions,
 ): Promise<string | undefined> {
-  if (argument === '-') return readAll(context.stdin)
+  if (argument === '-') return readInput(context)
   if (argument !== undefined) return argument
   const variable = context.variables[TOKEN_VARIABLE]
   return variable && server !== undefined ? variable : undefined
 }
 
-async function readAll(stdin: CommandContext['stdin']): Promise<string> {
+/** On a terminal the token ends with its line. */
+async function readInput({ stderr, stdin }: CommandContext): Promise<string> {
+  if (stdin.isTTY) stderr.write('Paste the token, and press Enter: ')
   let bytes = Buffer.alloc(0)
   for await (const chunk of stdin) {
     bytes = Buffer.concat([bytes, Buffer.from(chunk)])
     if (bytes.length > MAX_TOKEN_LENGTH) throw new UsageError('stdin holds more than an invite token')
+    if (stdin.isTTY && /\S\s*\n$/.test(bytes.toString())) break
   }
   return decodeText(bytes).text
 }

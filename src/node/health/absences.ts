@@ -27,7 +27,7 @@ const REMEDIES: Readonly<Record<LastingReason, string>> = {
     'Stop the second process of that name. If the server has lost its key, run `silo-mesh release <its name>`.',
   retired: 'Restart the retired server, which then begins as a new one.',
   'old-secret':
-    'Make a token with `silo-mesh invite`, and run `silo-mesh join <token>` on the refused server, or have its game call redeemInvite().',
+    'Make a token with `silo-mesh invite`, and give it to `silo-mesh join -` on the refused server, or have its game call redeemInvite().',
   'other-restore':
     'Stop the games, since players can take every item twice. Keep one restore: stop the servers of the other, and let them join with empty directories. Or restore the newest backups of all servers with one command.',
   cut: 'A test or a chaos script has cut the link, and has to heal it.',
