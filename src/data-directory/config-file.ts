@@ -4,7 +4,7 @@ import { checkMetricItems, MAX_METRIC_ITEMS } from '../admin/http/metric-items.j
 import { ConfigError } from '../base/model/errors.js'
 import { REMOVED_OPTIONS } from '../base/model/removed-options.js'
 import type { Disk } from '../base/ports/environment.js'
-import { type DecodedText, decodeText } from '../base/util/decode-text.js'
+import { decodeLeniently, decodeText, invalidLineIn } from '../base/util/decode-text.js'
 import { readFileBytes } from '../base/util/file-bytes.js'
 import { ADDRESS_EXAMPLES, readHostAndPort } from '../base/util/host-and-port.js'
 import { closestName } from '../base/util/similar.js'
@@ -64,13 +64,25 @@ export function configPath(dataDir: string): string {
   return `${dataDir}/${CONFIG_NAME}`
 }
 
+interface DecodedText {
+  readonly text: string
+  /** The first line with bytes that have become U+FFFD, counted from 1. */
+  readonly invalidLine?: number
+}
+
 /** Reads and decodes the file, or returns undefined if there is none. @throws ConfigError, DiskError */
 export async function readConfigFile(disk: Disk, dataDir: string): Promise<DecodedText | undefined> {
   const path = configPath(dataDir)
   const tooLarge = (size: number) =>
     new ConfigError(`${path} has ${size} bytes, and a configuration has at most ${MAX_CONFIG_BYTES}`)
   const bytes = await readFileBytes(disk, path, MAX_CONFIG_BYTES, tooLarge)
-  return bytes && decodeText(bytes)
+  if (bytes === undefined) return undefined
+  const text = decodeLeniently(bytes)
+  if (text.slice(0, 2).includes('\0'))
+    throw new ConfigError(
+      `${path} has zero bytes, as UTF-16 without a byte order mark does. Save the file as UTF-8`,
+    )
+  return decodeText(bytes) === undefined ? { text, invalidLine: invalidLineIn(bytes) } : { text }
 }
 
 /**

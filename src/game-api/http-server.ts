@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer'
 import { timingSafeEqual } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { InvalidArgumentError, OverloadedError } from '../base/model/errors.js'
@@ -7,6 +6,7 @@ import type { Scheduler } from '../base/ports/environment.js'
 import { whenAborted } from '../base/util/abort.js'
 import { contentHash } from '../base/util/content-hash.js'
 import { armLimit } from '../base/util/deadline.js'
+import { decodeText } from '../base/util/decode-text.js'
 import { problemOf, Refusal, statusOf } from './problem.js'
 
 /** The largest body of a request to the game API. */
@@ -184,10 +184,10 @@ export class Exchange {
 
 /** @throws InvalidArgumentError */
 export function parseJson(body: Buffer): unknown {
-  // Decoding would silently replace the bad bytes, and so change an item's name.
-  if (!isUtf8(body)) throw new InvalidArgumentError('the body is not UTF-8')
+  const text = decodeText(body)
+  if (text === undefined) throw new InvalidArgumentError('the body is not UTF-8')
   try {
-    return JSON.parse(body.toString().replace(/^\uFEFF/, ''))
+    return JSON.parse(text)
   } catch (error) {
     throw new InvalidArgumentError(`the body is not JSON: ${(error as Error).message}`, { cause: error })
   }

@@ -139,7 +139,6 @@ async function loadToken({ environment: { disk, random } }: GameApiAccess, path:
     await writeTextFile(disk, { directory: dirname(path), name: basename(path) }, `${token}\n`)
     return token
   }
-  // This also removes a byte order mark and any kind of line ending.
   const token = stored.trim()
   if (TOKEN.test(token)) return token
   throw new ConfigError(

@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path'
 import { FileNotFoundError, SaveDamagedError } from '../base/model/errors.js'
 import type { Disk, Environment } from '../base/ports/environment.js'
 import { pause } from '../base/util/deadline.js'
-import { decodeText } from '../base/util/decode-text.js'
+import { decodeLeniently } from '../base/util/decode-text.js'
 import { removeIfThere } from '../base/util/text-file.js'
 import type { StoredSave } from '../saves/save-options.js'
 import type { RawSave } from '../saves/writing/save-archive.js'
@@ -161,7 +161,7 @@ export class FileSlot implements OwnSlot {
       if (!(error instanceof SaveDamagedError)) throw error
     }
     try {
-      return JSON.parse(LEADING_MARK.exec(decodeText(bytes).text)?.[1] ?? '')
+      return JSON.parse(LEADING_MARK.exec(decodeLeniently(bytes))?.[1] ?? '')
     } catch {
       return ILLEGIBLE
     }

@@ -1,7 +1,7 @@
 import { withoutPassword } from '../base/model/database-url/place.js'
 import { InvalidArgumentError, SaveDamagedError } from '../base/model/errors.js'
 import type { Disk } from '../base/ports/environment.js'
-import { decodeText } from '../base/util/decode-text.js'
+import { decodeText, invalidLineIn } from '../base/util/decode-text.js'
 import { readFileBytes } from '../base/util/file-bytes.js'
 import { parseSaveMark } from '../saves/core/save-mark.js'
 import type { StoredSave } from '../saves/save-options.js'
@@ -36,8 +36,8 @@ export function parseSaveFile(bytes: Uint8Array, file: string): StoredSave<unkno
 
 /** @throws SaveDamagedError */
 export function parseJsonBytes(bytes: Uint8Array, where: string): unknown {
-  const { invalidLine, text } = decodeText(bytes)
-  if (invalidLine !== undefined) throw new SaveDamagedError(where, `line ${invalidLine} is not UTF-8`)
+  const text = decodeText(bytes)
+  if (text === undefined) throw new SaveDamagedError(where, `line ${invalidLineIn(bytes)} is not UTF-8`)
   return parseJson(text, where)
 }
 

@@ -1,4 +1,3 @@
-import { resolve, sep } from 'node:path'
 import { placeOfSaves } from '../base/model/database-url/place.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
@@ -8,10 +7,9 @@ import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { NODE_OPTIONS } from '../node/config/node-options.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
-import { BYTE_ORDER_MARK, type Variables } from '../node/config/variables.js'
+import type { Variables } from '../node/config/variables.js'
 import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
-import { hasFolder } from './places/has-folder.js'
 
 const LOCAL_NAME = 'local'
 const DEFAULT_SAVES = 'data/saves'
@@ -124,11 +122,7 @@ export async function resolveSettings(
   variables: Variables,
   environment: Environment,
 ): Promise<Settings> {
-  const {
-    SILO_MESH_SAVES: savesVariable,
-    SILO_MESH_SAVES_CONNECTIONS: _,
-    ...others
-  } = await withBomPrefixedSaves(variables, givenSaves ?? DEFAULT_SAVES, environment)
+  const { SILO_MESH_SAVES: savesVariable, SILO_MESH_SAVES_CONNECTIONS: _, ...others } = variables
   const saves = savesVariable || (givenSaves ?? DEFAULT_SAVES)
   if (typeof saves !== 'string' || saves.trim() === '')
     throw new ConfigError('saves: the URL of a database, or a folder, expected; is a variable unset?')
@@ -168,20 +162,6 @@ export function connectionsOf(given: number | undefined, variables: Variables): 
   throw new ConfigError(
     `${text ? 'SILO_MESH_SAVES_CONNECTIONS' : 'savesConnections'}: a whole number from 1 on expected`,
   )
-}
-
-/** Reads `SILO_MESH_SAVES` behind a byte order mark, unless players may have been saved in the place that counts without it. */
-async function withBomPrefixedSaves(
-  variables: Variables,
-  fallback: string,
-  { disk }: Environment,
-): Promise<Variables> {
-  const { [`${BYTE_ORDER_MARK}SILO_MESH_SAVES`]: prefixed, ...others } = variables
-  if (!prefixed || others.SILO_MESH_SAVES || isDatabase(fallback)) return variables
-  // A folder within the fallback would create that, and so count for only one start.
-  const isWithin = !isDatabase(prefixed) && resolve(prefixed).startsWith(resolve(fallback) + sep)
-  if (isWithin || (await hasFolder(disk, fallback))) return variables
-  return { ...others, SILO_MESH_SAVES: prefixed }
 }
 
 function isDatabase(saves: string): boolean {

@@ -31,7 +31,6 @@ t.test('config.json works as people save it', async (t) => {
     `\ufeff${config(WORLD)}`,
     utf16(`\ufeff${config(WORLD)}`),
     utf16(`\ufeff${config(WORLD)}`).swap16(),
-    utf16(config(WORLD)),
     `// the lobby\r\n${config(`/* caves */ ${WORLD},`)}`,
     config(`"$schema": "./config.schema.json", "item_scales": { "shop:coins": 2 }, ${WORLD}`),
   ]) {
@@ -44,6 +43,7 @@ t.test('what is wrong in config.json is named with its line', async (t) => {
   const { save, show } = await founded(t)
   const cases: [string | Uint8Array, RegExp][] = [
     [Buffer.from(config(WORLD), 'latin1'), /line 6: this is not UTF-8/],
+    [Buffer.from(config(WORLD), 'utf16le'), /UTF-16 without a byte order mark/],
     [config('"server_id": "b"'), /line 6: server_id was already given in line 3/],
     [config('"syncIntervalMs": 500'), /unknown key \(line 6\)\. Did you mean sync_interval_ms\?/],
     [config('"ledger": { "max_byte": 1 }'), /Did you mean ledger\.max_bytes\?/],

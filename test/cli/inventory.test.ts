@@ -116,6 +116,24 @@ t.test('the same rows are the same import, however the file was saved', async (t
   t.match(await a.run(['ledger']), { stdout: new RegExp(`deposit .* 1000 +import:${id.slice(0, 12)}`) })
 })
 
+t.test('an encoding is read as it is named, and never guessed', async (t) => {
+  const a = await servedAlone(t, {})
+  const rows = (storage: string) => `storage,item,quantity\n${storage},dirt,1\n`
+  for (const [storage, encoding, bytes] of [
+    ['€’œ', 'windows-1252', Buffer.from(rows('\x80\x92\x9c'), 'latin1')],
+    ['Мир', 'windows-1251', Buffer.from(rows('\xcc\xe8\xf0'), 'latin1')],
+    ['vault', 'utf-16le', Buffer.from(rows('vault'), 'utf16le')],
+  ] as const) {
+    const words = ['storage', 'import', await saved(t, bytes)]
+    t.match(await a.run(words), { exitCode: 64, stderr: new RegExp(`--encoding .*${encoding}`) })
+    t.match(await a.run([...words, '--encoding', 'klingon']), { exitCode: 64, stderr: /klingon is unknown/ })
+    await a.json([...words, '--encoding', encoding])
+    t.equal(a.node.storage(storage).quantity('dirt'), 1n)
+  }
+  await a.json(['storage', 'import', await saved(t, `\ufeff${rows('Höhle')}`), '--encoding', 'windows-1252'])
+  t.equal(a.node.storage('Höhle').quantity('dirt'), 1n, 'a byte order mark outweighs the option')
+})
+
 t.test('every bad line is named, and nothing is imported', async (t) => {
   const a = await servedAlone(t, { worlds: ['nether'] })
   const lines = [

@@ -37,7 +37,14 @@ t.test('importing the package loads few files, and nothing that a plain node doe
     }
   }
   t.ok(loaded.size <= 40, `${loaded.size} files`)
-  t.same([...packages].sort(), ['cbor-x', 'fastest-levenshtein', 'uuid', 'valibot', 'ws'])
+  t.same([...packages].sort(), [
+    '@exodus/bytes/encoding.js',
+    'cbor-x',
+    'fastest-levenshtein',
+    'uuid',
+    'valibot',
+    'ws',
+  ])
   const modules = [...loaded].flatMap(modulesIn)
   t.ok(modules.includes('node/mesh-node.js'))
   const onUse = /^(chaos|game-api|terminal|testing|virtual|backends\/(nats|redis|sql))\//

@@ -186,6 +186,7 @@ const BUILT_INS: Readonly<
 
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   valibot: /^(node|admin|backup|cli|data-directory|game-api)\//,
+  '@exodus/bytes': /^base\/util\/decode-text\.ts$/,
   'cbor-x': /^base\/codec\//,
   // v5 hashes; v7 gets its time and its random bytes.
   uuid: /^(consensus\/registry\/sync-events|base\/util\/uuid)\.ts$/,

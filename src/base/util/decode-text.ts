@@ -1,19 +1,29 @@
-export interface DecodedText {
-  /** The text without a byte order mark. Bytes that the encoding does not allow have become U+FFFD. */
-  readonly text: string
-  /** The first line with such bytes, counted from 1, or undefined if there is none. */
-  readonly invalidLine: number | undefined
+import { getBOMEncoding, TextDecoder } from '@exodus/bytes/encoding.js'
+
+/**
+ * Decodes bytes in the encoding that their byte order mark names, or else in the given one. Returns undefined if they are not
+ * valid in it. The decoder of Node.js 20 would take windows-1252 for Latin-1, which has control characters in place of € and ’.
+ * @throws RangeError for an unknown encoding
+ */
+export function decodeText(bytes: Uint8Array, encoding = 'utf-8'): string | undefined {
+  const decoder = new TextDecoder(getBOMEncoding(bytes) ?? encoding, { fatal: true })
+  try {
+    return decoder.decode(bytes)
+  } catch (error) {
+    if (error instanceof TypeError) return undefined
+    throw error
+  }
 }
 
-/** Decodes a file as editors and shells save it: UTF-8 or UTF-16 of either byte order, with or without a BOM. */
-export function decodeText(bytes: Uint8Array): DecodedText {
-  const encoding = encodingOf(bytes)
-  try {
-    return { text: new TextDecoder(encoding, { fatal: true }).decode(bytes), invalidLine: undefined }
-  } catch {
-    const text = new TextDecoder(encoding).decode(bytes)
-    return { text, invalidLine: lineAt(text, text.indexOf('\ufffd')) }
-  }
+/** As `decodeText`, but invalid bytes become U+FFFD. It is for callers that check the text themselves, or rescue a part of it. */
+export function decodeLeniently(bytes: Uint8Array): string {
+  return new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8').decode(bytes)
+}
+
+/** The first line that `decodeText` could not read, counted from 1. */
+export function invalidLineIn(bytes: Uint8Array): number {
+  const text = decodeLeniently(bytes)
+  return lineAt(text, text.indexOf('\ufffd'))
 }
 
 /** The line of an offset, counted from 1. */
@@ -24,11 +34,4 @@ export function lineAt(text: string, offset: number): number {
     line += 1
   }
   return line
-}
-
-/** Without a BOM, UTF-16 shows in the zero byte of the first character, which is ASCII in all formats read here. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be'
-  return 'utf-8'
 }

@@ -1,12 +1,13 @@
 import { DiskError, FileNotFoundError } from '../model/errors.js'
 import type { Disk } from '../ports/environment.js'
+import { decodeLeniently } from './decode-text.js'
 import { readFileBytes } from './file-bytes.js'
 
 /** The text of a small file; undefined when there is none. @throws DiskError when it is longer than `maxBytes` */
 export async function readTextFile(disk: Disk, path: string, maxBytes: number): Promise<string | undefined> {
   const tooLarge = (size: number) => new DiskError(`${path} has ${size} bytes, at most ${maxBytes}`)
   const bytes = await readFileBytes(disk, path, maxBytes, tooLarge)
-  return bytes && Buffer.from(bytes).toString('utf8')
+  return bytes && decodeLeniently(bytes)
 }
 
 /**

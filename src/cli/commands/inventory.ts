@@ -33,7 +33,7 @@ export function addInventory(storage: Command, context: CommandContext): void {
     .option('--round', 'round quantities that have too many decimals, and say by how much')
     .option('--escaped', 'the file has backslash escapes, as mysql -e and psql \\copy write them')
     .option('--literal', 'accept names that look altered by a database client or a spreadsheet, such as NULL')
-    .option('--encoding <name>', 'for a file that is neither UTF-8 nor UTF-16, like windows-1252')
+    .option('--encoding <name>', 'for a file that is not UTF-8 and has no byte order mark, like windows-1252')
     .option('--again <label>', 'import rows that were imported before; each label takes effect once')
     .option('--local', 'do not ask the other servers whether they import or have imported these rows')
   addClientOptions(addTimeout(importing))

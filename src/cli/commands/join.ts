@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import type { AdminServer } from '../../admin/serve-admin.js'
 import { ConfigError } from '../../base/model/errors.js'
-import { decodeText } from '../../base/util/decode-text.js'
+import { decodeLeniently } from '../../base/util/decode-text.js'
 import { CONFIG_NAME, editConfig, loadConfig } from '../../data-directory/config-file.js'
 import { findDataDir, homeOf, requireConfig } from '../../data-directory/data-directory.js'
 import type { GameApiOptions } from '../../game-api/serve.js'
@@ -230,7 +230,7 @@ async function readInput({ stderr, stdin }: CommandContext): Promise<string> {
     if (bytes.length > MAX_TOKEN_LENGTH) throw new UsageError('stdin holds more than an invite token')
     if (stdin.isTTY && /\S\s*\n$/.test(bytes.toString())) break
   }
-  return decodeText(bytes).text
+  return decodeLeniently(bytes)
 }
 
 /** A supervisor repeats its first command line without the token, so flags that agree with the config are accepted. */

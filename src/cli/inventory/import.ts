@@ -2,7 +2,7 @@ import { ControlClient } from '../../admin/client.js'
 import { ReportedError } from '../../admin/problem.js'
 import { type Routes, routes } from '../../admin/routes.js'
 import { AbortedError, FileNotFoundError } from '../../base/model/errors.js'
-import { decodeText, lineAt } from '../../base/util/decode-text.js'
+import { decodeText, invalidLineIn, lineAt } from '../../base/util/decode-text.js'
 import { findDataDir } from '../../data-directory/data-directory.js'
 import { chunksOfFile } from '../../platform/standard-streams.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -110,18 +110,31 @@ async function readText(
   const bytes = await readBytes(context, path)
   if (/^(504b0304|d0cf11e0|1f8b)/.test(Buffer.from(bytes.subarray(0, 4)).toString('hex')))
     throw new UsageError(`${path} is a workbook or an archive: save or unpack it as CSV`)
-  if (encoding !== undefined) {
-    try {
-      return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-    } catch (cause) {
-      throw new UsageError(`${path} cannot be read with --encoding ${encoding}`, { cause })
-    }
+  const text = decodeAs(bytes, encoding)
+  if (text === undefined && encoding !== undefined)
+    throw new UsageError(`${path} cannot be read with --encoding ${encoding}`)
+  // Any bytes are valid in each of these encodings, so a guess would garble names in silence.
+  if (text === undefined)
+    throw new UsageError(
+      `${path}: line ${invalidLineIn(bytes)} is not UTF-8. Save the file as "CSV UTF-8", or name the encoding in which it was saved, such as --encoding windows-1252 for Western European languages, windows-1250 for Central European ones, windows-1251 for Cyrillic, or utf-16le`,
+    )
+  if (text.slice(0, 2).includes('\0'))
+    throw new UsageError(
+      `${path} has zero bytes, as UTF-16 without a byte order mark does. Save the file as "CSV UTF-8", or pass --encoding utf-16le or utf-16be`,
+    )
+  return text
+}
+
+/** @throws UsageError */
+function decodeAs(bytes: Uint8Array, encoding: string | undefined): string | undefined {
+  try {
+    return decodeText(bytes, encoding)
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause
+    throw new UsageError(`--encoding ${encoding} is unknown. Give a name such as windows-1252 or shift_jis`, {
+      cause,
+    })
   }
-  const { invalidLine, text } = decodeText(bytes)
-  if (invalidLine === undefined) return text
-  throw new UsageError(
-    `${path}: line ${invalidLine} is not UTF-8. Save the file as "CSV UTF-8", or name its encoding, such as --encoding windows-1252`,
-  )
 }
 
 /** Reads a file, a pipe, or standard input for `-`. @throws UsageError */

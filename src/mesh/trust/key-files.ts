@@ -1,6 +1,6 @@
 import { ConfigError } from '../../base/model/errors.js'
 import type { Disk, Environment, KeyPair } from '../../base/ports/environment.js'
-import { decodeText } from '../../base/util/decode-text.js'
+import { decodeLeniently } from '../../base/util/decode-text.js'
 import { canBeFile, readFileBytes } from '../../base/util/file-bytes.js'
 import { pathForMessage } from '../../base/util/secret-text.js'
 import { writeTextFile } from '../../base/util/text-file.js'
@@ -113,7 +113,7 @@ export function writeSecrets(disk: Disk, path: string, { first, rotated }: MeshS
 async function readPrivate(disk: Disk, path: string): Promise<string | undefined> {
   const tooLarge = (size: number) => new ConfigError(`${path} has ${size} bytes, which is too many for a key`)
   const bytes = await readFileBytes(disk, path, MAX_KEY_FILE_BYTES, tooLarge)
-  const text = bytes && decodeText(bytes).text
+  const text = bytes && decodeLeniently(bytes)
   return text?.trim().replace(/^(["'])(.*)\1$/, '$2')
 }
 

@@ -10,11 +10,11 @@ import { snakeCase, type Table } from './option-table.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
 
-/** Node.js makes this mark, with which editors on Windows begin a file, part of the name of an env file's first variable. */
-export const BYTE_ORDER_MARK = '\ufeff'
-
-/** What Node.js makes of that mark in UTF-16, which PowerShell writes. It then cuts the name off after one letter. */
-const UTF16_MARK = '\ufffd\ufffd'
+/**
+ * Node.js takes the byte order mark of an env file for a part of the first variable's name. Of a file in UTF-16, it keeps only the
+ * garbled mark and one letter.
+ */
+const BEHIND_BYTE_ORDER_MARK = /^(\ufeffSILO_MESH_|\ufffd\ufffd)/
 
 const PREFIX = 'SILO_MESH_'
 const READ_ELSEWHERE = ['DATA_DIR', 'TOKEN', 'LOG_LEVEL', 'LOG_FORMAT', 'BACKEND_PASSWORD']
@@ -33,6 +33,11 @@ export function variableOf(name: string): string {
 
 /** What the variables say about the options of a table, in the form of config.json. @throws ConfigError */
 export function readVariables(table: Table, variables: Variables): Record<string, unknown> {
+  // Either to ignore that variable or to obey it could lead a server away from its data.
+  if (Object.keys(variables).some((name) => BEHIND_BYTE_ORDER_MARK.test(name)))
+    throw new ConfigError(
+      'an env file begins with a byte order mark (BOM), which hides its first variable, or all of them in UTF-16. Save it as UTF-8 without a BOM. If this server has run before, first check that those variables name the directory and the saves that it has used',
+    )
   return Object.fromEntries(
     rowsInFile(table).flatMap(([name, row]) => {
       const text = variables[variableOf(name)]
@@ -101,13 +106,6 @@ export function idleVariables(
   const unread = unreadVariables(table, onlyInCode)
   const known = rowsInFile(table).map(([name]) => variableOf(name).slice(PREFIX.length))
   return Object.keys(variables).flatMap((name) => {
-    // Reading it could give a server that has run without it another name or directory.
-    if (name.startsWith(BYTE_ORDER_MARK + PREFIX))
-      return [
-        `the variable ${name.slice(1)} has no effect, because its file begins with a byte order mark. Save that file as UTF-8 without one`,
-      ]
-    if (name.startsWith(UTF16_MARK))
-      return ['an env file is in UTF-16, so none of its variables has any effect. Save that file as UTF-8']
     const typed = name.slice(PREFIX.length)
     if (!name.startsWith(PREFIX) || known.includes(typed) || READ_ELSEWHERE.includes(typed)) return []
     // No variable holds the secret itself.

@@ -90,26 +90,13 @@ t.test('PostgreSQL that insists on TLS says so', { skip: withoutPostgresServer }
   t.match(await causeOf(`postgres://strict@${host}/game`), /insist on TLS.*sslmode=/)
 })
 
-t.test('a variable behind a byte order mark is read, unless that would abandon saves', async (t) => {
-  const root = t.testdir({ played: {} })
-  const warnings: string[] = []
-  const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) }
-  const savesWith = async (folder: string, marked = 'shared') =>
-    (
-      await resolveSettings(
-        { logger, dataDir: root },
-        join(root, folder),
-        { '\ufeffSILO_MESH_SAVES': marked },
-        environment,
-      )
-    ).saves
-  t.same([await savesWith('new'), warnings], ['shared', []])
-  t.equal(await savesWith('played'), join(root, 'played'))
-  t.match(warnings, [/SILO_MESH_SAVES has no effect.*byte order mark/])
-  await resolveSettings({ logger, dataDir: root }, root, { '\ufffd\ufffdS': '' }, environment)
-  t.match(warnings.at(-1), /an env file is in UTF-16/)
-  t.equal(await savesWith('outer', `${root}/outer-eu`), `${root}/outer-eu`)
-  t.equal(await savesWith('outer', `${root}/outer/eu/realm/`), join(root, 'outer'), 'as at every later start')
+t.test('a variable behind a byte order mark is refused, unless it is none of ours', async (t) => {
+  const dataDir = t.testdir()
+  const settingsWith = (name: string) =>
+    resolveSettings({ dataDir }, 'saves', { [name]: 'other' }, environment)
+  for (const name of ['\ufeffSILO_MESH_SAVES', '\ufeffSILO_MESH_SERVER_ID', '\ufffd\ufffdS'])
+    await t.rejects(settingsWith(name), { code: 'CONFIG_INVALID', message: /byte order mark/ })
+  t.equal((await settingsWith('\ufeffMOTD')).saves, 'saves')
 })
 
 t.test('MariaDB with a self-signed certificate', { skip: withoutMariaServer }, async (t) => {

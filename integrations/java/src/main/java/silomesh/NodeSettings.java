@@ -89,13 +89,10 @@ record NodeSettings(Map<String, String> values) {
         return new NodeSettings(values);
     }
 
-    /** Editors on Windows write UTF-16, in which every other byte of a key is zero. */
+    /** Editors on Windows write UTF-16 with a byte order mark, from which that charset takes the order. */
     private static Charset charsetOf(byte[] bytes) {
-        if (bytes.length >= 2 && (bytes[0] == (byte) 0xff || bytes[1] == 0)) {
-            return StandardCharsets.UTF_16LE;
-        }
-        boolean isBigEndian = bytes.length >= 2 && (bytes[0] == (byte) 0xfe || bytes[0] == 0);
-        return isBigEndian ? StandardCharsets.UTF_16BE : StandardCharsets.UTF_8;
+        boolean isUtf16 = bytes.length >= 2 && (bytes[0] == (byte) 0xff || bytes[0] == (byte) 0xfe);
+        return isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8;
     }
 
     private static Map<String, String> parse(Path file, String text) {
