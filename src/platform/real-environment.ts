@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import type { Environment, Scheduler, Timer } from '../base/ports/environment.js'
+import { plain } from '../base/util/visible-text.js'
 import { createRealClock } from './real-clock.js'
 import { createRealCompressor } from './real-compressor.js'
 import { createRealDisk } from './real-disk.js'
@@ -30,7 +31,7 @@ export function createRealEnvironment(): Environment {
     signer: realSigner,
     processName: `pid ${process.pid} on ${hostname()}`,
     machineMemory: createRealMachineMemory(),
-    warn: (message) => process.emitWarning(message, 'SiloMeshWarning'),
+    warn: (message) => process.emitWarning(plain(message), 'SiloMeshWarning'),
     keepProcessAlive: () => {
       const handle = setInterval(() => undefined, MAX_TIMEOUT_MS)
       return () => clearInterval(handle)

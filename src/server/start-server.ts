@@ -2,6 +2,7 @@ import { NotRunningError } from '../base/model/errors.js'
 import { silentLogger } from '../base/model/logger.js'
 import { onAbort } from '../base/util/abort.js'
 import { pause } from '../base/util/deadline.js'
+import { guardLogger } from '../base/util/host-callback.js'
 import { serverAccess } from '../node/access/server.js'
 import { HungStopError } from '../node/lifecycle/hung-stop.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
@@ -53,9 +54,10 @@ export async function startServer<Player, Chunk = never>(
     ...ofNode
   } = rest
   requireServerOptions(options)
-  const logger = given === false ? silentLogger : (given ?? (await loggerFromVariables(context)))
+  const sink = given === false ? silentLogger : (given ?? (await loggerFromVariables(context)))
+  const logger = guardLogger(sink)
   const settings = await resolveSettings(
-    { ...ofNode, logger },
+    { ...ofNode, logger: sink },
     saves,
     context.variables,
     ofNode.environment ?? context.environment,

@@ -4,7 +4,7 @@ import type { Logger } from '../base/model/logger.js'
 import { isoTime } from '../base/util/time-text.js'
 import type { CommandContext } from './context.js'
 import { type Paint, painter, type Tone } from './output.js'
-import { plain } from './visible.js'
+import { plain, visible } from './visible.js'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -21,7 +21,7 @@ export async function createLogger(
   const isText = format === 'text' || (format === undefined && stderr.isTTY === true)
   const destination: DestinationStream = isText
     ? { write: (line) => stderr.write(`${textLine(line, painter(stderr, variables))}\n`) }
-    : { write: (line) => stderr.write(line) }
+    : { write: (line) => stderr.write(visible(line)) }
   // Loaded here, since most commands log nothing.
   const { pino } = await import('pino')
   const logger: Logger = pino({ level, serializers: { error: pino.stdSerializers.err } }, destination)

@@ -1,4 +1,5 @@
 import type { Logger } from '../model/logger.js'
+import { plain } from './visible-text.js'
 
 /**
  * Calls a function of the host application. It may throw, or return a promise that rejects: `onError` gets either, and
@@ -19,11 +20,14 @@ export function callHost<Args extends readonly unknown[], Result>(
   }
 }
 
-/** A logger that never throws and never rejects, whatever the host's logger does: what it cannot write is lost. */
+/**
+ * A logger that never throws and never rejects, whatever the host's logger does: what it cannot write is lost. Its messages are
+ * escaped, because many quote what a player has chosen. The fields stay data.
+ */
 export function guardLogger(logger: Logger, reword = (message: string) => message): Logger {
   const guard = (level: keyof Logger) => (fields: object, message: string) => {
     callHost(
-      (given: object, text: string) => logger[level](given, reword(text)),
+      (given: object, text: string) => logger[level](given, plain(reword(text))),
       [fields, message],
       () => undefined,
     )
