@@ -147,7 +147,7 @@ const BUILT_INS: Readonly<
     why: 'calls of SQLite block their thread',
   },
   'node:fs': {
-    where: /^backends\/sql\/(sqlite\/sqlite-(backend|engine)|postgres\/postgres-settings)\.ts$/,
+    where: /^backends\/sql\/(sqlite\/sqlite-(backend|engine)|tls-files)\.ts$/,
     names: /^(existsSync|readFileSync|statSync)$/,
     why: 'looks at the files that a URL names',
   },
@@ -186,7 +186,7 @@ const BUILT_INS: Readonly<
 
 const PACKAGES: Readonly<Record<string, RegExp>> = {
   valibot: /^(node|admin|backup|cli|data-directory|game-api)\//,
-  '@exodus/bytes': /^base\/util\/decode-text\.ts$/,
+  '@exodus/bytes/encoding.js': /^base\/util\/decode-text\.ts$/,
   'cbor-x': /^base\/codec\//,
   // v5 hashes; v7 gets its time and its random bytes.
   uuid: /^(consensus\/registry\/sync-events|base\/util\/uuid)\.ts$/,
@@ -369,7 +369,8 @@ t.test('the library imports no package that only the command line needs', async 
     // A backend and its driver are loaded by servers that have chosen it.
     const imports = importsOf(source).filter(({ isLazy }) => !isLazy)
     for (const target of filesImported(source, imports)) closure.add(target)
-    for (const { module } of imports) if (!/^(\.|node:)/.test(module)) packages.add(module)
+    for (const { module } of imports)
+      if (!/^(\.|node:)/.test(module)) packages.add(/^(@[^/]+\/)?[^/]+/.exec(module)![0])
   }
   t.ok(closure.size > 100, `${closure.size} files`)
   t.same([...packages].sort(), Object.keys(dependencies).sort(), 'each dependency is used, and nothing else')
