@@ -24,11 +24,13 @@ t.test('a server hides the token that it was given', { skip: process.platform !=
 t.test('a secret that would stay in the process list is refused before anything is written', async (t) => {
   const root = await temporaryDirectory(t)
   const where = ['--server', 'two', '--data-dir', root]
-  const variables = { npm_command: 'exec', npm_lifecycle_script: '"silo-mesh"' }
-  t.match(await silo(['join', 'sesame', ...where], { variables }), {
-    exitCode: 64,
-    stderr: /^(?!.*sesame).*npx would show the token/s,
-  })
+  for (const script of ['silo-mesh', '"silo-mesh"', "'silo-mesh'"]) {
+    const variables = { npm_command: 'exec', npm_lifecycle_script: script }
+    t.match(await silo(['join', 'sesame', ...where], { variables }), {
+      exitCode: 64,
+      stderr: /^(?!.*sesame).*npx would show the token/s,
+    })
+  }
   t.match(
     await silo(['init', '--cluster', 'sky', '--backend', 'postgres://db/game?password=sesame', ...where]),
     {
