@@ -148,12 +148,12 @@ export class CopyStore {
     filter: LedgerFilter,
     before = Number.POSITIVE_INFINITY,
   ): AsyncIterable<readonly PlacedEntry[]> {
-    for await (const ofFile of filesBackwards(this.series, filter, before)) {
-      const { position } = ofFile[0]!
+    for await (const run of filesBackwards(this.series, filter, before)) {
+      const { position } = run[0]!
       const isOfFile = (number: number) =>
         COPY_SERIES.startOf(number) < position && position <= COPY_SERIES.startOf(number + 1)
       const [, orphans] = [...this.orphans].find(([number]) => isOfFile(number)) ?? []
-      const counted = orphans ? ofFile.filter(({ entry }) => !orphans.has(keyOf(entry))) : ofFile
+      const counted = orphans ? run.filter(({ entry }) => !orphans.has(keyOf(entry))) : run
       if (counted.length > 0) yield counted
     }
   }

@@ -23,6 +23,8 @@ export class SegmentCursor {
   private timeMs = 0
   /** Set while the last line was left out, so that `timeMs` is older. */
   private leftOut: Uint8Array | undefined
+  /** Whether a file was removed before this cursor could read it. */
+  hasLostFile = false
   /** Is given every entry that is read. */
   digest: SegmentDigest | undefined
   /** Says which lines to leave out. */
@@ -92,6 +94,7 @@ export class SegmentCursor {
     if (bytes?.length === READ_BYTES && linesIn(bytes).next().done)
       bytes = await this.bytesAt(segment, MAX_LINE_BYTES + 1)
     if (bytes === undefined) {
+      this.hasLostFile = true
       this.begin(segment.number + 1)
       return [this.gap('removed')]
     }

@@ -13,6 +13,8 @@ import {
 
 /** A block ends with the line that makes it this long, so a search looks at about 40 lines for each one that it finds. */
 const BLOCK_BYTES = 8 * 1024
+/** The newest stretch of a search is one block, which may fill a page. Each earlier one may be twice as long, up to this. */
+const MAX_STRETCH_BYTES = 256 * 1024
 /** The Bloom filter's size, 512 bytes per block. With 200 names in a block, about one query in a thousand is a false positive. */
 const FILTER_BITS = 1 << 12
 const HASHES = 4
@@ -116,7 +118,7 @@ export class SegmentDigest {
     this.seen.clear()
   }
 
-  /** The stretches that can hold a matching entry before a position, in their order. */
+  /** The stretches that can hold a matching entry before a position, the newest first. */
   stretchesFor(filter: LedgerFilter, before: number): Stretch[] {
     const { definitions, ranges, sinceMs, untilMs } = filter
     // A line must have one name of each of these lists.
@@ -127,9 +129,11 @@ export class SegmentDigest {
     if (ranges) wanted.push([...ranges.keys()].map((run) => bitsOf('run', folded(run))))
     if (definitions) wanted.push(definitions.map((hash) => bitsOf('definition', hash)))
     const stretches: Stretch[] = []
-    for (const [index, block] of this.blocks.entries()) {
+    let mostBytes = BLOCK_BYTES / 2
+    for (let index = this.blocks.length - 1; index >= 0; index--) {
+      const block = this.blocks[index]!
       const { bits, earliestMs, end, hasGaps, offset, position, timeMs } = block
-      if (position >= before) break
+      if (position >= before) continue
       // A damage at the end of a block lasts until the first line of the next one.
       const next = hasGaps ? this.blocks[index + 1] : undefined
       const latestMs = Math.max(block.latestMs, next?.latestMs ?? 0)
@@ -137,9 +141,14 @@ export class SegmentDigest {
         continue
       // Gaps match every filter.
       if (!hasGaps && !hasOneOfEach(bits, wanted)) continue
-      const last = stretches.at(-1)
-      if (last?.end === offset) last.end = end
-      else stretches.push({ offset, end, position, timeMs })
+      const later = stretches.at(-1)
+      // A cursor that began in the middle of a damage would count it twice.
+      if (later?.offset === end && (hasGaps || later.end - offset <= mostBytes))
+        stretches[stretches.length - 1] = { offset, end: later.end, position, timeMs }
+      else {
+        stretches.push({ offset, end, position, timeMs })
+        mostBytes = Math.min(2 * mostBytes, MAX_STRETCH_BYTES)
+      }
     }
     return stretches
   }

@@ -1,10 +1,10 @@
 import { readDigest } from './digest-file.js'
 import { type LedgerFilter, passes, type StoredEntry } from './entry.js'
 import { mayMatchLater } from './item-pattern.js'
-import { sieveFor } from './line-sieve.js'
+import { type LineSieve, sieveFor } from './line-sieve.js'
 import { mergedRuns, type RunSource } from './merged-runs.js'
 import { SegmentCursor } from './segment-cursor.js'
-import { SegmentDigest } from './segment-digest.js'
+import { SegmentDigest, type Stretch } from './segment-digest.js'
 import { MAIN_SERIES, type Segment, type SeriesPlace } from './segments.js'
 import type { LedgerCursor, PlacedEntry } from './store.js'
 import { lineCountOf } from './summed-lines.js'
@@ -66,8 +66,8 @@ export class SeriesReader {
 }
 
 /**
- * Yields the matching entries of each file, beginning with the newest file. It skips the blocks whose digest rules out a
- * match, and each file that it reads to its end gets a digest.
+ * Yields the matching entries in runs, beginning with the newest run of the newest file. It skips the blocks whose digest rules out a
+ * match, and a file without a digest is read whole and gets one.
  */
 export async function* filesBackwards(
   files: SeriesFiles,
@@ -76,32 +76,58 @@ export async function* filesBackwards(
 ): AsyncGenerator<PlacedEntry[], undefined> {
   const { digests, place, segments } = files
   const sieve = sieveFor(filter)
+  const isUndecided = (entry: StoredEntry) => isDamage(entry) || mayMatchLater(entry, filter)
+  const isCandidate = ({ entry, position }: PlacedEntry) =>
+    (isUndecided(entry) || passes(entry, filter)) && position - lineCountOf(entry) + 1 < before
   // The digests are taken now, because busy machines may remove a file before the search gets to it.
   const listed = segments.map(({ bytes, number }) => ({ bytes, number, known: digests.get(number) }))
-  for (const { bytes, known: inMemory, number } of listed.reverse()) {
-    if (place.series.startOf(number) >= before) continue
-    const found: PlacedEntry[] = []
-    const keep = (run: readonly PlacedEntry[]) => {
-      for (const placed of run) {
-        const { entry, position } = placed
-        const beginsBefore = position - lineCountOf(entry) + 1 < before
-        const mayPass = isDamage(entry) || passes(entry, filter) || mayMatchLater(entry, filter)
-        if (mayPass && beginsBefore) found.push(placed)
-      }
+  for (const { known: inMemory, ...file } of listed.reverse()) {
+    if (place.series.startOf(file.number) >= before) continue
+    const known = inMemory ?? (await storedDigest(files, file))
+    const runs = known
+      ? stretchesBackwards(place, file, known.stretchesFor(filter, before), sieve)
+      : [await wholeFile(files, file, isCandidate)]
+    for await (const run of runs) {
+      const found = run.filter(isCandidate)
+      if (place.series === MAIN_SERIES)
+        for (const [index, placed] of found.entries())
+          if (isDamage(placed.entry)) found[index] = await withExtent(files, file, placed)
+      const matching = found.filter(({ entry }) => !isUndecided(entry) || passes(entry, filter))
+      if (matching.length > 0) yield matching
     }
-    const known = inMemory ?? (await storedDigest(files, { bytes, number }))
-    if (!known) await digestOf(files, { bytes, number }, keep)
-    for (const stretch of known?.stretchesFor(filter, before) ?? []) {
-      const cursor = SegmentCursor.over(place, number, { ...stretch, end: Math.min(stretch.end, bytes) })
-      cursor.sieve = sieve
-      for (let run = await cursor.next(); run; run = await cursor.next()) keep(run)
+  }
+}
+
+async function wholeFile(
+  files: SeriesFiles,
+  file: Segment,
+  isWanted: (placed: PlacedEntry) => boolean,
+): Promise<PlacedEntry[]> {
+  const found: PlacedEntry[] = []
+  await digestOf(files, file, (run) => found.push(...run.filter(isWanted)))
+  return found
+}
+
+/** Yields the entries of each stretch. If the file is removed meanwhile, one gap stands for all that has not been yielded. */
+async function* stretchesBackwards(
+  place: SeriesPlace,
+  { bytes, number }: Segment,
+  stretches: readonly Stretch[],
+  sieve: LineSieve | undefined,
+): AsyncGenerator<PlacedEntry[]> {
+  let oldestYielded: number | undefined
+  for (const stretch of stretches) {
+    const cursor = SegmentCursor.over(place, number, { ...stretch, end: Math.min(stretch.end, bytes) })
+    cursor.sieve = sieve
+    const entries: PlacedEntry[] = []
+    for (let run = await cursor.next(); run; run = await cursor.next()) entries.push(...run)
+    if (cursor.hasLostFile) {
+      const { entry, position } = entries.at(-1)!
+      yield [{ entry, position: oldestYielded === undefined ? position : oldestYielded - 1 }]
+      return
     }
-    if (place.series === MAIN_SERIES)
-      for (const [index, placed] of found.entries())
-        if (isDamage(placed.entry)) found[index] = await withExtent(files, { bytes, number }, placed)
-    const isUndecided = (entry: StoredEntry) => isDamage(entry) || mayMatchLater(entry, filter)
-    const matching = found.filter(({ entry }) => !isUndecided(entry) || passes(entry, filter))
-    if (matching.length > 0) yield matching
+    oldestYielded = stretch.position + 1
+    yield entries
   }
 }
 

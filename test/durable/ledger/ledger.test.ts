@@ -757,6 +757,18 @@ t.test(
   },
 )
 
+t.test('a page of the newest lines reads their blocks, and not their file', async (t) => {
+  const home = new Home()
+  await home.open({})
+  for (let number = 0; number < 5_000; number++) home.ledger.record(line(number))
+  await home.run(home.ledger.flush())
+  const runs = home.ledger.backwards({})
+  const first: readonly PlacedEntry[] = (await home.run(runs.next())).value
+  t.same(first.at(-1)!.entry, line(4_999))
+  t.ok(first.length < 100, `${first.length} lines are read`)
+  t.equal(first.length + (await home.run(newestOf(runs, 9_999))).length, 5_000)
+})
+
 const HOPPER = { by: 'hopper:1,65,-3' }
 
 t.test('machines displace only their own lines, and all lines keep their order', async (t) => {
