@@ -43,6 +43,7 @@ export interface SaveParts extends CheckpointParts {
   readonly prepare: (item: string | ItemKey) => PreparedItem
   /** The same item under its present name, if it has been renamed. */
   readonly renamed: (item: PreparedItem) => PreparedItem
+  readonly hasRenames: () => boolean
   /** This server's provisional withdrawals with that scope which are undecided, or compensated and unacknowledged. */
   readonly unfinishedWithdrawals: (scope: string) => readonly ProvisionalWithdrawal[]
   /** Returns false if the compensation has been acknowledged already. */

@@ -1,4 +1,4 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import {
   type ItemCounts,
   type ItemMap,
@@ -180,4 +180,44 @@ t.test('a result of spaceFor that is no number is blamed on spaceFor, and nothin
   space = Number.POSITIVE_INFINITY
   await mesh.passUntil(stash.take('coin', 100))
   t.strictSame(items, { coin: 100 })
+})
+
+/** A session whose record has 2,000 kinds, and counts how often it is listed. */
+async function withLargeBag(t: Test) {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const counts = Object.fromEntries(Array.from({ length: 2_000 }, (_, at) => [`item_${at}`, 64]))
+  const listings = { count: 0 }
+  const watched = new Proxy(counts, {
+    ownKeys(target) {
+      listings.count += 1
+      return Reflect.ownKeys(target)
+    },
+  })
+  const player = { create: () => ({ bag: {} }), inventory: (hero: { bag: ItemCounts }) => hero.bag }
+  const server = await mesh.startServer('lobby', { player })
+  const { session, state } = await mesh.passUntil(server.logIn('ann'))
+  state.bag = watched
+  await mesh.passUntil(session.save())
+  return { mesh, server, bag: watched, listings, vault: session.storage('vault') }
+}
+
+t.test('banking a large record kind by kind does not list it again and again', async (t) => {
+  const { bag, listings, vault } = await withLargeBag(t)
+  t.ok(listings.count > 0, 'a save lists it')
+  listings.count = 0
+  for (let at = 0; at < 2_000; at++) vault.insert(`item_${at}`, Number.POSITIVE_INFINITY)
+  t.ok(listings.count <= 1, `it is listed ${listings.count} times`)
+  t.same([vault.quantity('item_1999'), bag.item_1999], [64n, 0])
+})
+
+t.test('a large record still finds what the game has just added, under any name', async (t) => {
+  const { bag, mesh, server, vault } = await withLargeBag(t)
+  await mesh.passUntil(server.node.renames.create('grass', 'short_grass'))
+  vault.insert('item_0', 1)
+  Object.assign(bag, { gold: 1, 'minecraft:gold': 2, 'sword[b=1,a=2]': 4, grass: 8, short_grass: 16 })
+  const moved = ['gold', 'sword[a=2,b=1]', 'short_grass'].map((item) => vault.insert(item, 64).amount)
+  t.same(moved, [3n, 4n, 24n])
+  await mesh.passUntil(vault.take('item_0', 1))
+  t.same([bag.item_0, bag['minecraft:item_0']], [64, undefined])
 })

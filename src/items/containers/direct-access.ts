@@ -13,6 +13,11 @@ export interface DirectAccess {
   clear(): void
   /** Whether some amount is below zero, or no number. It costs far less than a count. */
   mayBeOverdrawn(): boolean
+  /**
+   * Lists the stacks of one item without a pass over all others. It may miss a stack that the game has added under an unusual
+   * spelling since the last call of `contents`.
+   */
+  stacksOf?(item: PreparedItem): ContainerStack[]
   /** Whether the item would not fit even if the container were empty. */
   refuses?(item: PreparedItem): boolean
 }

@@ -113,6 +113,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       const key = registry.names.confirmed.current(item.key)
       return key === item.key ? item : prepare(idOfKey(key) + item.text.slice(item.id.length))
     },
+    hasRenames: () => !registry.names.confirmed.isEmpty,
     unfinishedWithdrawals: (scope) =>
       settlements.unfinished().filter(({ caller }) => caller?.scopes.includes(scope)),
     acknowledge: (id) => settlements.acknowledge(id),

@@ -4,10 +4,8 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { type Container, unusableSpaceError } from '../../items/containers/container.js'
 import { type DirectAccess, withDirectAccess } from '../../items/containers/direct-access.js'
 import { heldIn } from './holder.js'
-import { DEFAULT_NAMES, hasNamespace, type ItemNames, receivingItemNames } from './item-names.js'
-
-/** How many more parsed names than counts an inventory remembers. */
-const SPARE_NAMES = 16
+import { receivingItemNames } from './item-names.js'
+import { RecordNames } from './record-names.js'
 
 /** How many of each item a player has. It is also the form in which `plainInventory` saves them. */
 export type ItemCounts = Record<string, number>
@@ -54,13 +52,7 @@ export function plainInventory(
 ): PlainInventory {
   requireKnownOptions('plainInventory', options, { spaceFor: true })
   const counts = mapOf(items)
-  /** Caches the key of each name, because parsing a filled box costs far more than a move. `namesOf` removes unused names. */
-  const keys = new Map<string, string>()
-  let itemNames = DEFAULT_NAMES
-  const useNames = (given: ItemNames) => {
-    itemNames = given
-    keys.clear()
-  }
+  const names = new RecordNames(counts)
   const held = (name: string) => requireCount(name, counts.get(name) ?? 0)
   // Listings are the hot path, and a name that a record has just listed needs no check that it is the record's own.
   const listed =
@@ -71,33 +63,10 @@ export function plainInventory(
     if (amount === 0 && item.text !== item.id) counts.delete(name)
     else counts.set(name, amount)
   }
-  const keyOf = (name: string) => {
-    try {
-      if (!keys.has(name)) keys.set(name, itemNames.read(name).key)
-      return keys.get(name)
-    } catch {
-      // The session leaves an entry alone that names no item.
-      return undefined
-    }
-  }
-  const namesOf = ({ key, text }: PreparedItem) => {
-    const names = [...counts.keys()]
-    if (keys.size > names.length + SPARE_NAMES)
-      for (const name of keys.keys()) if (counts.get(name) === undefined) keys.delete(name)
-    return names.filter((name) => name === text || keyOf(name) === key)
-  }
-  /** Spells a new item with or without its namespace, as the record's other items do, or else as the game's calls do. */
-  const spell = ({ id, key, text }: PreparedItem) => {
-    const namespace = id.slice(0, id.indexOf(':') + 1)
-    const short = text.slice(namespace.length)
-    const others = [...counts.keys()].filter((name) => keyOf(name)?.startsWith(namespace))
-    const isShort = others.length > 0 ? !others.every(hasNamespace) : itemNames.omitsNamespace()
-    return isShort && keyOf(short) === key ? short : text
-  }
   const heldName = (item: PreparedItem) => {
-    const names = namesOf(item)
+    const found = names.of(item)
     // A stored record may have the canonical text beside the game's own spelling.
-    return names.find((name) => name !== item.text) ?? names[0]
+    return found.find((name) => name !== item.text) ?? found[0]
   }
   const spaceFor = (item: PreparedItem) => {
     const name = heldName(item)
@@ -117,6 +86,7 @@ export function plainInventory(
     clear() {
       for (const name of [...counts.keys()]) if (counts.get(name)! > 0) counts.set(name, 0)
     },
+    stacksOf: (item) => names.of(item).map((name) => ({ item: name, amount: held(name) })),
     mayBeOverdrawn() {
       for (const name of counts.keys()) if (!(listed(name) >= 0)) return true
       return false
@@ -124,10 +94,10 @@ export function plainInventory(
     extractEach(amounts) {
       const left = new Map(amounts)
       for (const name of [...counts.keys()]) {
-        const key = keyOf(name) ?? ''
+        const key = names.keyOf(name) ?? ''
         const part = Math.min(left.get(key) ?? 0, held(name))
         if (!(part > 0)) continue
-        add(itemNames.read(name), name, -part)
+        add(names.read(name), name, -part)
         left.set(key, left.get(key)! - part)
       }
     },
@@ -136,6 +106,7 @@ export function plainInventory(
   return {
     inventory: withDirectAccess<Required<Container>>(() => access, {
       contents() {
+        names.expire()
         const stacks: { item: string; amount: number }[] = []
         for (const item of counts.keys()) {
           const amount = listed(item)
@@ -146,12 +117,12 @@ export function plainInventory(
       spaceFor,
       insert(item, most) {
         const added = Math.min(most, spaceFor(item))
-        if (added > 0) add(item, heldName(item) ?? spell(item), added)
+        if (added > 0) add(item, heldName(item) ?? names.spell(item), added)
         return added
       },
       extract(item, most) {
         let left = most
-        for (const name of held(item.text) >= most ? [item.text] : namesOf(item)) {
+        for (const name of held(item.text) >= most ? [item.text] : names.of(item)) {
           const part = Math.min(left, held(name))
           if (part <= 0) continue
           add(item, name, -part)
@@ -159,7 +130,7 @@ export function plainInventory(
         }
         return most - left
       },
-      ...receivingItemNames(useNames),
+      ...receivingItemNames((given) => names.use(given)),
       ...heldIn(() => items),
     }),
     snapshot: () => Object.fromEntries([...counts.keys()].map((item) => [item, listed(item)])),

@@ -117,7 +117,8 @@ export class SessionStorage {
   insert(item: string | ItemKey, most: Amount): Receipt {
     const offered = this.#parts.prepare(item)
     const limit = this.#count(offered, most)
-    const receipt = this.#moving((container, storage) => {
+    const receipt = this.#moving((whole, storage) => {
+      const container = this.#sourceOf(whole, offered, limit)
       let contents = container.count()
       const names = contents.namesOf(offered, this.#parts.renamed)
       const held = names.map(({ key }) => contents.requireHeld(key, names.length === 1 ? 1 : 0))
@@ -142,6 +143,13 @@ export class SessionStorage {
       return isFull ? sum.withShortfall(STORAGE_FULL) : sum
     })
     return this.#withLimitShortfall(receipt, offered, most)
+  }
+
+  /** The whole inventory has to be counted only if it may hold the item under a name that the move does not know. */
+  #sourceOf(whole: GuardedContainer, item: PreparedItem, limit: number): GuardedContainer {
+    const narrowed = whole.narrowedTo(item)
+    if (narrowed === whole) return whole
+    return narrowed.count().held(item.key) >= (this.#parts.hasRenames() ? limit : 1) ? narrowed : whole
   }
 
   /**
@@ -205,7 +213,7 @@ export class SessionStorage {
       'take',
       { writes, acceptsFewer: true, scope: this.#operation.scope, machine },
       options,
-      (container, storage) => this.#takeHeld(container, storage, wanted, limit, machine),
+      (container, storage) => this.#takeHeld(container.narrowedTo(wanted), storage, wanted, limit, machine),
     )
     return this.#counted(receipt && this.#withLimitShortfall(receipt, wanted, most), machine)
   }
