@@ -1,5 +1,6 @@
 import t from 'tap'
 import { Pacer } from '../../src/base/util/pacer.js'
+import { memorySaves } from '../../src/index.js'
 import { ItemView } from '../../src/items/storage/item-view.js'
 import { TestMesh } from '../../src/testing.js'
 import { Bag } from './carrier.js'
@@ -91,4 +92,30 @@ t.test('a pacer admits a few jobs in each turn, in their order', async (t) => {
     turns.shift()!()
   }
   t.same(turns, [])
+})
+
+t.test('a move that the game saves itself is written once', async (t) => {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const saves = memorySaves()
+  let writes = 0
+  const of: typeof saves.of = (id) => {
+    const store = saves.of(id)
+    const write: typeof store.write = async (save, context) => {
+      writes += 1
+      await mesh.after(100)
+      return store.write(save, context)
+    }
+    return { ...store, write }
+  }
+  const create = () => ({ bag: { coal: 64 } })
+  const player = { create, inventory: (hero: ReturnType<typeof create>) => hero.bag, store: { ...saves, of } }
+  const { session } = await mesh.passUntil((await mesh.startServer('lobby', { player })).logIn('ann'))
+  writes = 0
+  for (let move = 0; move < 10; move++) {
+    session.storage('vault').insert('coal', 1)
+    await mesh.passUntil(session.save())
+    await mesh.pass(150)
+  }
+  t.equal(writes, 10)
 })

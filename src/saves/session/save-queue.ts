@@ -39,6 +39,10 @@ export class SaveQueue {
     this.replication = new ReplicationWait(parts, session.key)
   }
 
+  get idle(): Promise<unknown> {
+    return this.tail
+  }
+
   get isSaveAwaited(): boolean {
     return !this.session.isOpen || this.replication.hasCallers
   }

@@ -52,6 +52,8 @@ export interface ScheduledSession {
   readonly queue: {
     /** Saves without asking the peers to acknowledge early. */
     saveUnawaited(): Promise<void>
+    /** Resolves when the saves that have been requested so far are over. */
+    readonly idle: Promise<unknown>
   }
   readonly captures: {
     /** Whether the stored save is known to equal the live state. */
@@ -273,9 +275,13 @@ export class SaveSchedule {
     const { session } = this
     this.isSavingPromptly = true
     await (this.nextBeat ?? nextTurn(scheduler))
-    while (this.urgent !== 'none' && !session.signal.aborted)
+    for (;;) {
+      // A save that the game has asked for holds the change already, and is repeated only if it fails.
+      if (this.urgent === 'captured') await session.queue.idle
+      if (this.urgent === 'none' || session.signal.aborted) break
       if (!(await this.trySave())) await pause(scheduler, RETRY_MS, session.signal)
       else if (this.nextBeat) await this.nextBeat
+    }
     this.isSavingPromptly = false
   }
 
