@@ -39,6 +39,7 @@ interface Variant {
   /** How the store refuses a write that changes nothing, if it does. */
   readonly refusesSame?: Failure['kind']
   readonly callbackTimeoutMs?: number
+  readonly isKnownStore?: boolean
 }
 
 /** A session that has stored its first save, and a store with a standby. */
@@ -59,6 +60,7 @@ class World {
   constructor(private readonly variant: Variant) {
     const { callbackTimeoutMs = PATIENCE_MS } = variant
     this.state = initialWriteState(policyOf({ callbackTimeoutMs }, true), SESSION)
+    this.handle({ kind: 'loaded', mark: undefined, isKnownStore: variant.isKnownStore === true })
     this.run('stored', 'save')
   }
 
@@ -117,7 +119,7 @@ class World {
       isLast: this.isClosing,
     })!
     for (let calls = 0; 'save' in next; calls++) {
-      check(calls < 8, 'an attempt does not end')
+      check(calls < 10, 'an attempt does not end')
       next = this.handle(this.answer(next))!
     }
     this.outcome = next.kind === 'replaced' ? `replaced: ${next.replacement.kind}` : next.kind
@@ -128,7 +130,8 @@ class World {
     const { fate, variant } = this
     const failed = (kind: Failure['kind']) => ({ kind: 'failed', failure: { kind } }) as const
     if (fate === 'away') return failed('outage')
-    if (!isWrite(call)) return { kind: 'read', mark: this.shown ?? undefined, carried: [] }
+    const showsLogout = saveOf(this.history.at(-2) ?? null) === LAST.mark.text
+    if (!isWrite(call)) return { kind: 'read', mark: this.shown ?? undefined, carried: [], showsLogout }
     if (fate === 'rejected') return failed('rejection')
     if (fate === 'delayed') {
       this.onTheirWay.push(call)
@@ -171,7 +174,11 @@ function checkRecovery(world: World): void {
 }
 
 const SWAPPING: Variant = { silence: 'outage' }
-const VARIANTS: Variant[] = [SWAPPING, { silence: 'stall' }, { silence: 'rejection' }]
+const KNOWN: Variant = { ...SWAPPING, isKnownStore: true }
+const VARIANTS = (['outage', 'stall', 'rejection'] as const).flatMap((silence): Variant[] => [
+  { silence },
+  { silence, isKnownStore: true },
+])
 
 for (const variant of VARIANTS)
   t.test(`all short sequences against ${JSON.stringify(variant)}`, async (t) => {
@@ -204,6 +211,23 @@ t.test('the guess about a restore does not depend on callbackTimeoutMs', async (
         .pass(ms)
       t.equal(world.run('arrive', 'log-in', 'stored').outcome, outcome)
     }
+})
+
+t.test('a save that was there before the logout does not pass for its successor', async (t) => {
+  for (const [fate, outcome] of [
+    ['stored', 'replaced: overwritten'],
+    ['delayed', 'replaced: unknown'],
+  ] as const) {
+    const world = new World(KNOWN)
+    world.history.push(FOREIGN)
+    t.equal(world.run('log-out', fate).outcome, outcome, fate)
+  }
+})
+
+t.test('a logout writes a save again that the store has lost', async (t) => {
+  const world = new World(KNOWN)
+  world.history.push(null)
+  t.same([world.run('log-out', 'stored').outcome, world.shown], ['done', LAST.mark.text])
 })
 
 t.test('a session goes on if the twin of the save that it has loaded arrives late', async (t) => {

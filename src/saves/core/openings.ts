@@ -101,6 +101,16 @@ export function showsLogoutAfter(
   )
 }
 
+/** Whether a save descends from the one that `closed` with a logout. */
+export function continuesLogout(later: Openings | undefined, closed: Openings | undefined): boolean {
+  const last = closed?.entries.at(-1)
+  if (last?.untilMs === undefined || later === undefined || later.id !== closed?.id) return false
+  return later.entries.some(
+    ({ number, process, untilMs }) =>
+      number === last.number && process === last.process && untilMs === last.untilMs,
+  )
+}
+
 /** The processes that may have moved items for a save between two of its states. Undefined if the list does not reach back so far. */
 export function openingsBetween(
   earlier: Openings | undefined,

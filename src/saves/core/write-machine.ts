@@ -46,7 +46,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
     case 'time':
       return { state: { ...state, nowMs: event.nowMs } }
     case 'loaded':
-      return { state: { ...state, loaded: event.mark } }
+      return { state: { ...state, loaded: event.mark, isKnownStore: event.isKnownStore } }
     case 'wanted':
       return { state: { ...state, logout: afterRequest(policy, logout, event.isHere, nowMs) } }
     case 'abandoned':
@@ -82,8 +82,23 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
   if (event.kind === 'failed') return fail(state, event.failure)
   // A save that has become damaged is simply replaced, because the live state is authoritative while the session lasts.
   if (event.kind !== 'read') return afterUnchanged(state, call, expectedMark(state))
-  const known = { session: state.session, loaded: state.loaded, sent: doubt?.save.mark }
-  return afterRead(state, call, event.mark ?? null, judgeStored(known, event.mark, event.carried))
+  return afterRead(state, call, event.mark ?? null, judgeRead(state, event))
+}
+
+/**
+ * A known store gets a clean save without a read before it, so another session's save may have been there already. That one proves
+ * the clean save stored only if it shows its logout, or if a read in between has found a save that this session may replace.
+ */
+function judgeRead(
+  { doubt, isKnownStore, loaded, missingSinceMs, session, unrefusedCleanAttempts }: WriteState<Marked>,
+  { carried, mark, showsLogout }: Extract<WriteEvent<Marked>, { kind: 'read' }>,
+): StoreVerdict {
+  const verdict = judgeStored({ session, loaded, sent: doubt?.save.mark }, mark, carried)
+  if (!isKnownStore) return verdict
+  const isUnproven = verdict.kind === 'followed' && !showsLogout && missingSinceMs === undefined
+  // A store that had lost the save has refused the write, and nobody can have deleted that save since.
+  const wasMissing = verdict.kind === 'unknown' && unrefusedCleanAttempts === 0
+  return isUnproven || wasMissing ? judgeStored({ session, loaded, sent: undefined }, mark, carried) : verdict
 }
 
 /** Whether the previous write may still replace the stored save. */
@@ -102,9 +117,8 @@ function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> 
   if (doubt) return startCall(state, { kind: 'check', save: doubt.save })
   const save = request?.save
   if (!save || isStored(state, save)) return finishRequest(state, { kind: 'done' })
-  // A compare-and-swap needs no read before it, except for a clean save. Another session's save that was already there
-  // would later be mistaken for proof that the clean one had been stored and loaded.
-  if (!save.mark.isClean) return send(state, save, expectedMark(state), true)
+  // A compare-and-swap needs no read before it. A game's own `write` gets one at the logout, which shows if it has lost saves.
+  if (state.isKnownStore || !save.mark.isClean) return send(state, save, expectedMark(state), true)
   return startCall(state, { kind: 'check', save })
 }
 

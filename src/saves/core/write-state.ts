@@ -75,9 +75,15 @@ export interface WriteRequest<Save> {
 export type WriteEvent<Save> =
   | WriteRequest<Save>
   | { readonly kind: 'time'; readonly nowMs: number }
-  | { readonly kind: 'loaded'; readonly mark: SaveMark | undefined }
+  | { readonly kind: 'loaded'; readonly mark: SaveMark | undefined; readonly isKnownStore: boolean }
   /** These four answer the present call. A mark is undefined if there is no save. */
-  | { readonly kind: 'read'; readonly mark: string | null | undefined; readonly carried: readonly SaveMark[] }
+  | {
+      readonly kind: 'read'
+      readonly mark: string | null | undefined
+      readonly carried: readonly SaveMark[]
+      /** Whether the stored save lists the logout of the clean save in doubt, and so descends from it. */
+      readonly showsLogout?: boolean
+    }
   | { readonly kind: 'read-damaged' }
   | { readonly kind: 'acknowledged' }
   | { readonly kind: 'failed'; readonly failure: Failure }
@@ -110,6 +116,8 @@ export interface WriteState<Save> {
   readonly nowMs: number
   /** The mark of the save that the session loaded. */
   readonly loaded: SaveMark | undefined
+  /** Whether the store is one of this package, and so compares marks and reports a conflict as such. */
+  readonly isKnownStore: boolean
   /** The latest mark of this session that is known to be stored. */
   readonly saved: SaveMark | undefined
   /** A later mark that a read has shown, and that the next save has to replace although it never counted as stored. */
@@ -141,6 +149,7 @@ export function initialWriteState<Save>(policy: SavePolicy, session: string): Wr
     session,
     nowMs: 0,
     loaded: undefined,
+    isKnownStore: false,
     saved: undefined,
     unproven: undefined,
     doubt: undefined,

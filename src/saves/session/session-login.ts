@@ -220,7 +220,8 @@ export class SessionLogin {
   private adopt(loaded: LoadedSave): Contents {
     const { debts, state } = unwrapState(loaded.state, this.session.key)
     debts.push(...correctionsOf(loaded.returned))
-    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark })
+    const isKnownStore = Boolean(this.session.game.stores?.length)
+    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark, isKnownStore })
     this.session.inherited.adopt(loaded)
     this.session.snapshots.notes.loaded(loaded)
     const version = gameVersionOf(loaded.state)

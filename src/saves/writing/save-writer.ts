@@ -10,7 +10,8 @@ import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { commitMark, commitWithoutDisk } from '../../items/checkpoints/marking.js'
 import { termsOf } from '../core/game-terms.js'
 import type { FinishedHandover } from '../core/handover.js'
-import { takeOverFactsOf } from '../core/save-envelope.js'
+import { continuesLogout } from '../core/openings.js'
+import { openingsOf, takeOverFactsOf } from '../core/save-envelope.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { failureOf } from '../core/store-failures.js'
@@ -243,7 +244,8 @@ export class SaveWriter {
       return { event: { kind: 'read-damaged' }, lastRead }
     }
     const { carried } = takeOverFactsOf(lastRead?.state, scope)
-    return { event: { kind: 'read', mark: lastRead?.mark, carried }, lastRead }
+    const showsLogout = continuesLogout(openingsOf(lastRead?.state), openingsOf(this.state.doubt?.save.state))
+    return { event: { kind: 'read', mark: lastRead?.mark, carried, showsLogout }, lastRead }
   }
 
   /**

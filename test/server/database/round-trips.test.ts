@@ -145,7 +145,7 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
       await lobby.players.earlier('ann')
       return () => session.close()
     })
-    t.ok(ofLogout <= 2, `a logout takes ${ofLogout}`)
+    t.equal(ofLogout, 1)
 
     await Promise.all(idsOf('crowd', 100).flatMap((id) => [lobby.logIn(id), lobby.loadChunk(id)]))
     t.same((await lobby.stop()).unsaved, [])
