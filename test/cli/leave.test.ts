@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import t, { type Test } from 'tap'
 import type { MemberStatus, MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -135,9 +137,14 @@ t.test('a server whose port refuses connections has ended, so its retirement nee
   coreOf(nodes.b).links.processes.askToBeWatched()
   await until(() => nodes.a.members.list()[1]?.status, { is: 'alive' })
   const [self, other] = nodes.a.members.list()
-  nodes.a.members.list = () => [self!, { ...other!, status: 'dead' }]
+  nodes.a.members.list = () => [self!, { ...other!, status: 'dead', silentMs: 60_000 }]
   t.match(await a.run(['members', 'retire', 'b']), { exitCode: 77, stderr: /nothing shows/ })
   await nodes.b.stop()
-  await until(() => processes.hasLatestEnded('b'))
+  await until(() => processes.isDown('b', 60_000))
+  t.notOk(await processes.isDown('b', -60_000), 'not if it has been heard since')
+  const successor = createServer().listen(Number(new URL(other!.address).port), '127.0.0.1')
+  await once(successor, 'listening')
+  t.match(await a.run(['members', 'retire', 'b']), { exitCode: 77 }, 'nor if its port is open again')
+  successor.close().unref()
   t.match(await a.run(['members', 'retire', 'b']), { exitCode: 0 })
 })

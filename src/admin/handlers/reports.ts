@@ -31,7 +31,9 @@ export function reportHandlers(
       const { mayPlayOn } = adminAccess(node)
       for (const member of node.members.list()) {
         if (signal.aborted) return
-        const ofDead = member.status === 'dead' && { may_play_on: mayPlayOn(member.serverId) }
+        const ofDead = member.status === 'dead' && {
+          may_play_on: await mayPlayOn(member.serverId, member.silentMs ?? 0),
+        }
         await send({ ...toWire(member), ...ofDead })
       }
     },

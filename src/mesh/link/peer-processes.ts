@@ -16,6 +16,10 @@ const DIAL_BACK_AFTER_MS = [0, 10_000, 60_000]
 /** The pause before each check of a port. It also lets a dying process close its listener after its connections. */
 const CHECK_PAUSE_MS = 50
 const CHECK_EVERY_MS = 250
+/** How long after its end a process's last heartbeat may still be relayed. */
+const LAST_HEARTBEAT_MS = 1_000
+/** How long an operator's question waits for a port that has refused connections before. */
+const KNOCK_MS = 1_000
 
 interface PeerProcess {
   readonly instanceId: string
@@ -32,6 +36,8 @@ interface PeerProcess {
   /** A first attempt to reach its port directly has ended, or it has no port. */
   wasTried?: true
   isRefused?: boolean
+  /** The monotonic time at which its link has closed. */
+  unlinkedMs?: number
   /** The monotonic time before which its port is not checked again. */
   nextCheckMs: number
 }
@@ -101,6 +107,7 @@ export class PeerProcesses {
     const process = this.latest.get(serverId)
     if (process?.link !== link) return
     process.link = undefined
+    process.unlinkedMs = this.ports.clock.monotonicMs()
     if (process.isWatched) void this.checkPort(process)
     else if (process.former.length === 0) this.latest.delete(serverId)
   }
@@ -134,9 +141,16 @@ export class PeerProcesses {
     return process.isRefused === true
   }
 
-  /** Whether the last process of a server that has linked with this one is known to have ended. */
-  hasLatestEnded(server: string): boolean {
-    return this.hasEnded(server, '')
+  /**
+   * Whether a server that has been silent for so long is known not to run. Its last linked process must have ended, no later
+   * one may have been heard through others, and its port must still refuse connections.
+   */
+  async isDown(server: string, silentMs: number): Promise<boolean> {
+    const { clock, scheduler, stopping } = this.ports
+    const { directAddress, isRefused, unlinkedMs = 0 } = this.latest.get(server) ?? {}
+    if (!isRefused || clock.monotonicMs() - silentMs > unlinkedMs + LAST_HEARTBEAT_MS) return false
+    const found = await Promise.race([this.knock(directAddress!), pause(scheduler, KNOCK_MS, stopping)])
+    return found instanceof DialError && found.isRefused
   }
 
   /** The linked servers with take-over whose crash this server could not tell from silence, because it cannot reach their ports directly. */

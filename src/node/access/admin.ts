@@ -33,7 +33,7 @@ export interface AdminAccess
   /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
   hasDeparted(server: string): boolean
   /** Whether a silent server may still be spending its rights, or saving moves that no other server has. */
-  mayPlayOn(server: string): boolean
+  mayPlayOn(server: string, silentMs: number): Promise<boolean>
   /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
   isLastingHost(server: string): boolean
   /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
@@ -97,7 +97,8 @@ export function adminAccess(node: MeshNode): AdminAccess {
       return writers.every(({ known }) => known === 0)
     },
     // A disposable server stores no move that a lasting one lacks.
-    mayPlayOn: (server) => !core.view.isDisposable(server) && !core.links.processes.hasLatestEnded(server),
+    mayPlayOn: async (server, silentMs) =>
+      !core.view.isDisposable(server) && !(await core.links.processes.isDown(server, silentMs)),
     hasOpenMoves: (scope) => core.durableState.checkpoints.hasOpenMoves(scopeKey(scope)),
     lendSaves: (open) => core.saves.reconciler.lend(open),
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,

@@ -16,8 +16,7 @@ const MAX_DRIFT_MS = 250
 
 /**
  * Maintains the fields of a player's save that an operator's restore needs: which servers have opened it, and since
- * when the ledger has all its deals. The save of a world has only two openings: the latest for its
- * number, and the one before for a logout whose answer was lost.
+ * when the ledger has all its deals. The save of a world has only its latest opening, for the sake of its number.
  */
 export class SupportNotes {
   private facts: SupportFacts = {}
@@ -106,7 +105,7 @@ export class SupportNotes {
     this.facts = {
       ...(identityComponent && { identityComponent }),
       ...(dealsSince !== undefined && { dealsSince }),
-      openedBy: printOpenings(player ? openings : { ...openings, entries: openings.entries.slice(-2) }),
+      openedBy: printOpenings(player ? openings : { ...openings, entries: openings.entries.slice(-1) }),
     }
   }
 }
