@@ -221,3 +221,9 @@ t.test('a large record still finds what the game has just added, under any name'
   await mesh.passUntil(vault.take('item_0', 1))
   t.same([bag.item_0, bag['minecraft:item_0']], [64, undefined])
 })
+
+t.test("a large record finds a second spelling that is the caller's own", async (t) => {
+  const { bag, vault } = await withLargeBag(t)
+  Object.assign(bag, { 'minecraft:sword[a=2,b=1]': 1, 'sword[b=1,a=2]': 4 })
+  t.equal(vault.insert('sword[b=1,a=2]', Number.POSITIVE_INFINITY).amount, 5n)
+})

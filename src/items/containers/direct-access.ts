@@ -15,9 +15,9 @@ export interface DirectAccess {
   mayBeOverdrawn(): boolean
   /**
    * Lists the stacks of one item without a pass over all others. It may miss a stack that the game has added under an unusual
-   * spelling since the last call of `contents`.
+   * spelling since the last call of `contents`, unless that is `spelling`.
    */
-  stacksOf?(item: PreparedItem): ContainerStack[]
+  stacksOf?(item: PreparedItem, spelling: string): ContainerStack[]
   /** Whether the item would not fit even if the container were empty. */
   refuses?(item: PreparedItem): boolean
 }

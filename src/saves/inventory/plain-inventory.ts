@@ -86,7 +86,8 @@ export function plainInventory(
     clear() {
       for (const name of [...counts.keys()]) if (counts.get(name)! > 0) counts.set(name, 0)
     },
-    stacksOf: (item) => names.of(item).map((name) => ({ item: name, amount: held(name) })),
+    stacksOf: (item, spelling) =>
+      names.of(item, spelling).map((name) => ({ item: name, amount: held(name) })),
     mayBeOverdrawn() {
       for (const name of counts.keys()) if (!(listed(name) >= 0)) return true
       return false

@@ -57,9 +57,14 @@ export class RecordNames {
     }
   }
 
-  of(item: PreparedItem): string[] {
+  /** `spelling` is the game's own name for the item. */
+  of(item: PreparedItem, spelling = item.text): string[] {
     const isHeld = (name: string) => this.counts.get(name) !== undefined
-    const listing = this.listed()
+    let listing = this.listed()
+    if (spelling !== item.text && isHeld(spelling) && !listing.namesByKey.get(item.key)?.includes(spelling)) {
+      this.expire()
+      listing = this.listed()
+    }
     const names = listing.namesByKey.get(item.key)?.filter(isHeld) ?? []
     if (listing.names.length <= SMALL_RECORD && names.length > 0) return names
     const short = withoutNamespace(item)

@@ -118,7 +118,7 @@ export class SessionStorage {
     const offered = this.#parts.prepare(item)
     const limit = this.#count(offered, most)
     const receipt = this.#moving((whole, storage) => {
-      const container = this.#sourceOf(whole, offered, limit)
+      const container = this.#sourceOf(whole, offered, limit, typeof item === 'string' ? item : undefined)
       let contents = container.count()
       const names = contents.namesOf(offered, this.#parts.renamed)
       const held = names.map(({ key }) => contents.requireHeld(key, names.length === 1 ? 1 : 0))
@@ -146,8 +146,8 @@ export class SessionStorage {
   }
 
   /** The whole inventory has to be counted only if it may hold the item under a name that the move does not know. */
-  #sourceOf(whole: GuardedContainer, item: PreparedItem, limit: number): GuardedContainer {
-    const narrowed = whole.narrowedTo(item)
+  #sourceOf(whole: GuardedContainer, item: PreparedItem, limit: number, spelling?: string): GuardedContainer {
+    const narrowed = whole.narrowedTo(item, spelling)
     if (narrowed === whole) return whole
     return narrowed.count().held(item.key) >= (this.#parts.hasRenames() ? limit : 1) ? narrowed : whole
   }
