@@ -299,7 +299,7 @@ for (const ending of ['retire', 'replace'] as const)
     `a player who was taken over cannot take a banked gift before its correction: ${ending}`,
     async (t) => {
       const world = await network(t)
-      const { destroy, lost, mesh, next, until, vault } = world
+      const { destroy, lost, mesh, until, vault } = world
       const [ann, former] = [await until(lost.logIn('ann')), await until(lost.logIn('bob'))]
       mesh.cutDatabase('lost')
       lost.together([ann.session, former.session], () => {
@@ -309,6 +309,9 @@ for (const ending of ['retire', 'replace'] as const)
       former.session.storage('vault').insert(GEM, 200)
       await mesh.pass(200)
       destroy()
+      // This process has never met the lost one, and so has no evidence of its end.
+      await until(world.next.stop())
+      const next = await until(mesh.startServer('next', GAME))
 
       let bob = await until(next.logIn('bob')).catch(() => undefined)
       while (!bob) bob = await until(next.logIn('bob')).catch(() => undefined)

@@ -91,11 +91,10 @@ export class InheritedMarks {
    */
   catchUp(): Promise<void> | undefined {
     if (this.carried.length === 0) return undefined
-    const { linkTo, membershipOf, owners } = this.parts
+    const { heardServers, membershipOf } = this.parts
     const asked = this.carried.flatMap((mark) => {
-      const hasSuccessor =
-        membershipOf(mark.owner) === 'departed' || (linkTo(mark.owner) && owners.hasEnded(mark))
-      return (hasSuccessor && this.pauses.get(mark)?.askNow()) || []
+      const mayBeAnswered = membershipOf(mark.owner) === 'departed' || heardServers().includes(mark.owner)
+      return (mayBeAnswered && this.pauses.get(mark)?.askNow()) || []
     })
     return asked.length === 0 ? undefined : this.awaitBriefly(asked)
   }
