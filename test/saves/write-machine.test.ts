@@ -39,7 +39,7 @@ interface Variant {
   /** How the store refuses a write that changes nothing, if it does. */
   readonly refusesSame?: Failure['kind']
   readonly callbackTimeoutMs?: number
-  readonly isKnownStore?: boolean
+  readonly logsOutBlind?: boolean
 }
 
 /** A session that has stored its first save, and a store with a standby. */
@@ -60,7 +60,7 @@ class World {
   constructor(private readonly variant: Variant) {
     const { callbackTimeoutMs = PATIENCE_MS } = variant
     this.state = initialWriteState(policyOf({ callbackTimeoutMs }, true), SESSION)
-    this.handle({ kind: 'loaded', mark: undefined, isKnownStore: variant.isKnownStore === true })
+    this.handle({ kind: 'loaded', mark: undefined, logsOutBlind: variant.logsOutBlind === true })
     this.run('stored', 'save')
   }
 
@@ -174,10 +174,10 @@ function checkRecovery(world: World): void {
 }
 
 const SWAPPING: Variant = { silence: 'outage' }
-const KNOWN: Variant = { ...SWAPPING, isKnownStore: true }
+const BLIND: Variant = { ...SWAPPING, logsOutBlind: true }
 const VARIANTS = (['outage', 'stall', 'rejection'] as const).flatMap((silence): Variant[] => [
   { silence },
-  { silence, isKnownStore: true },
+  { silence, logsOutBlind: true },
 ])
 
 for (const variant of VARIANTS)
@@ -218,16 +218,18 @@ t.test('a save that was there before the logout does not pass for its successor'
     ['stored', 'replaced: overwritten'],
     ['delayed', 'replaced: unknown'],
   ] as const) {
-    const world = new World(KNOWN)
+    const world = new World(BLIND)
     world.history.push(FOREIGN)
     t.equal(world.run('log-out', fate).outcome, outcome, fate)
   }
 })
 
 t.test('a logout writes a save again that the store has lost', async (t) => {
-  const world = new World(KNOWN)
-  world.history.push(null)
-  t.same([world.run('log-out', 'stored').outcome, world.shown], ['done', LAST.mark.text])
+  for (const before of [[], ['away']]) {
+    const world = new World(BLIND).run('log-out', ...before)
+    world.history.push(null)
+    t.same([world.run('stored').outcome, world.shown], ['done', LAST.mark.text])
+  }
 })
 
 t.test('a session goes on if the twin of the save that it has loaded arrives late', async (t) => {

@@ -22,7 +22,7 @@
 
 import { assertInvariant } from '../../base/model/errors.js'
 import { afterFailedAttempt, afterRequest, withNewAttempt } from './last-save-rules.js'
-import { alternateMarkOf, parseSaveMark } from './save-mark.js'
+import { alternateMarkOf, parseSaveMark, type SaveMark } from './save-mark.js'
 import { isUnavailable } from './store-failures.js'
 import { judgeStored, type Replacement, type StoreVerdict } from './stored-save.js'
 import type {
@@ -46,7 +46,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
     case 'time':
       return { state: { ...state, nowMs: event.nowMs } }
     case 'loaded':
-      return { state: { ...state, loaded: event.mark, isKnownStore: event.isKnownStore } }
+      return { state: { ...state, loaded: event.mark, logsOutBlind: event.logsOutBlind } }
     case 'wanted':
       return { state: { ...state, logout: afterRequest(policy, logout, event.isHere, nowMs) } }
     case 'abandoned':
@@ -82,23 +82,21 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
   if (event.kind === 'failed') return fail(state, event.failure)
   // A save that has become damaged is simply replaced, because the live state is authoritative while the session lasts.
   if (event.kind !== 'read') return afterUnchanged(state, call, expectedMark(state))
-  return afterRead(state, call, event.mark ?? null, judgeRead(state, event))
+  return afterRead({ ...state, isLogoutUnchecked: false }, call, event.mark ?? null, judgeRead(state, event))
 }
 
 /**
- * A known store gets a clean save without a read before it, so another session's save may have been there already. That one proves
- * the clean save stored only if it shows its logout, or if a read in between has found a save that this session may replace.
+ * Judges a read. After a clean save that no read has preceded, the store may show what was there before that save. A foreign
+ * one then proves it stored only by listing its logout. A missing one is taken for lost, as in the failover that has failed the write.
  */
 function judgeRead(
-  { doubt, isKnownStore, loaded, missingSinceMs, session, unrefusedCleanAttempts }: WriteState<Marked>,
+  { doubt, isLogoutUnchecked, loaded, session }: WriteState<Marked>,
   { carried, mark, showsLogout }: Extract<WriteEvent<Marked>, { kind: 'read' }>,
 ): StoreVerdict {
-  const verdict = judgeStored({ session, loaded, sent: doubt?.save.mark }, mark, carried)
-  if (!isKnownStore) return verdict
-  const isUnproven = verdict.kind === 'followed' && !showsLogout && missingSinceMs === undefined
-  // A store that had lost the save has refused the write, and nobody can have deleted that save since.
-  const wasMissing = verdict.kind === 'unknown' && unrefusedCleanAttempts === 0
-  return isUnproven || wasMissing ? judgeStored({ session, loaded, sent: undefined }, mark, carried) : verdict
+  const judge = (sent: SaveMark | undefined) => judgeStored({ session, loaded, sent }, mark, carried)
+  const verdict = judge(doubt?.save.mark)
+  const mayBeEarlier = verdict.kind === 'unknown' || (verdict.kind === 'followed' && !showsLogout)
+  return isLogoutUnchecked && mayBeEarlier ? judge(undefined) : verdict
 }
 
 /** Whether the previous write may still replace the stored save. */
@@ -117,8 +115,10 @@ function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> 
   if (doubt) return startCall(state, { kind: 'check', save: doubt.save })
   const save = request?.save
   if (!save || isStored(state, save)) return finishRequest(state, { kind: 'done' })
-  // A compare-and-swap needs no read before it. A game's own `write` gets one at the logout, which shows if it has lost saves.
-  if (state.isKnownStore || !save.mark.isClean) return send(state, save, expectedMark(state), true)
+  // A compare-and-swap needs no read before it, except for a clean save. Another session's save that was already there
+  // could later be mistaken for proof that the clean one had been stored and loaded.
+  if (!save.mark.isClean) return send(state, save, expectedMark(state), true)
+  if (state.logsOutBlind) return send({ ...state, isLogoutUnchecked: true }, save, expectedMark(state), true)
   return startCall(state, { kind: 'check', save })
 }
 

@@ -75,7 +75,7 @@ export interface WriteRequest<Save> {
 export type WriteEvent<Save> =
   | WriteRequest<Save>
   | { readonly kind: 'time'; readonly nowMs: number }
-  | { readonly kind: 'loaded'; readonly mark: SaveMark | undefined; readonly isKnownStore: boolean }
+  | { readonly kind: 'loaded'; readonly mark: SaveMark | undefined; readonly logsOutBlind: boolean }
   /** These four answer the present call. A mark is undefined if there is no save. */
   | {
       readonly kind: 'read'
@@ -116,8 +116,10 @@ export interface WriteState<Save> {
   readonly nowMs: number
   /** The mark of the save that the session loaded. */
   readonly loaded: SaveMark | undefined
-  /** Whether the store is one of this package, and so compares marks and reports a conflict as such. */
-  readonly isKnownStore: boolean
+  /** Whether a clean save is sent without a read before it. */
+  readonly logsOutBlind: boolean
+  /** Whether it has been sent like that, and no read has been answered since. */
+  readonly isLogoutUnchecked: boolean
   /** The latest mark of this session that is known to be stored. */
   readonly saved: SaveMark | undefined
   /** A later mark that a read has shown, and that the next save has to replace although it never counted as stored. */
@@ -149,7 +151,8 @@ export function initialWriteState<Save>(policy: SavePolicy, session: string): Wr
     session,
     nowMs: 0,
     loaded: undefined,
-    isKnownStore: false,
+    logsOutBlind: false,
+    isLogoutUnchecked: false,
     saved: undefined,
     unproven: undefined,
     doubt: undefined,

@@ -9,6 +9,7 @@ import {
 import { eitherSignal } from '../../base/util/abort.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { isSameCheckpoint } from '../../durable/checkpoints/mark.js'
+import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { correctionsOf } from '../core/handover.js'
 import { showsLogoutAfter } from '../core/openings.js'
 import type { SaveCorrection } from '../core/save-correction.js'
@@ -220,8 +221,9 @@ export class SessionLogin {
   private adopt(loaded: LoadedSave): Contents {
     const { debts, state } = unwrapState(loaded.state, this.session.key)
     debts.push(...correctionsOf(loaded.returned))
-    const isKnownStore = Boolean(this.session.game.stores?.length)
-    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark, isKnownStore })
+    // Only a player's save lists its logouts, and only a read shows that a game's own `write` loses saves.
+    const logsOutBlind = 'player' in scopeOfKey(this.session.key) && Boolean(this.session.game.stores?.length)
+    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark, logsOutBlind })
     this.session.inherited.adopt(loaded)
     this.session.snapshots.notes.loaded(loaded)
     const version = gameVersionOf(loaded.state)
