@@ -346,6 +346,7 @@ export {
 } from './game-files/sync-aware-persistence.js'
 export type {
   Checkpoint,
+  CheckpointOptions,
   Checkpoints,
   LoadedSave,
   ReconcileOptions,

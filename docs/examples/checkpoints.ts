@@ -53,7 +53,7 @@ log('doubled:', world.chest, 'and', node.storage('vault').quantity('minecraft:di
 
 const { operations, remaining } = await node.checkpoints.reconcile({ scope, mark }, 'undo')
 for (const { by, changes, outcome } of operations) log(by, changes[0]?.deposited, outcome)
-// A deposit that others have already withdrawn cannot be undone, so the game takes it from the chest.
+// A deposit that could not be undone is still in the storage, so the game takes it from the chest.
 for (const { deposited } of remaining) world.chest -= Number(deposited)
 log('after:', world.chest, 'and', node.storage('vault').quantity('minecraft:diamond'))
 

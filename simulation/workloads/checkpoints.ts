@@ -161,7 +161,11 @@ function operate(game: SavedGame, node: MeshNode, draw: SeededRandom): void {
 function saveWorld(run: Run, game: SavedGame, node: MeshNode, draw: SeededRandom): void {
   const { server } = game
   const { generation } = server
-  const { durable, mark } = node.checkpoints.begin(game.scope)
+  const { durable, mark } = node.checkpoints.begin(game.scope, {
+    accept: game.save === undefined,
+    // Without withholding, others take deposits that an undo then lacks.
+    withholdUnsaved: server.number % 2 === 0,
+  })
   const save: Save = { chest: game.chest, mark, replica: node.status().replica }
   game.isSaving = true
   run.ask(server, 'a mark on disk', durable, (error) => {

@@ -81,7 +81,8 @@ export class LonePlayer {
   }
 
   private takeAndUndo(node: MeshNode, vault: Storage): void {
-    const { mark } = node.checkpoints.begin(SCOPE)
+    // This player has no save, so a take that a crash has left stands.
+    const { mark } = node.checkpoints.begin(SCOPE, { accept: true })
     const withdrawal = vault.takeHeld(GEM, 1, { scope: SCOPE })
     // A crash may come between the withdrawal and its undo.
     this.took(withdrawal.amount, 1n, withdrawal).isOptional = true

@@ -252,7 +252,7 @@ const OF_PLAYERS: Record<string, Prepare> = {
   },
   async 'checkpoints.reconcile'({ mesh, node, others }) {
     const scope = { player: 'steve' }
-    const { mark } = node.checkpoints.begin(scope)
+    const { mark } = node.checkpoints.begin(scope, { withholdUnsaved: false })
     await node.storage('vault').deposit('a:coin', 5, { scope }).reached('STRONG', PATIENT)
     // The other server borrows the rights, which the undo needs back.
     await others[0]!.storage('vault').withdraw('a:coin', 5, PATIENT)

@@ -28,8 +28,8 @@ import {
   MAX_MARKS,
   type Mark,
   type MarkKind,
+  type MarkTraits,
   marksFromTuple,
-  type RemoteFacts,
   type RemoteStage,
   type ScopeMarks,
 } from './scope-marks.js'
@@ -197,8 +197,8 @@ export class CheckpointLog {
   undo(operation: ScopedOperation, undone: Quantity): JournalNote {
     const amount = subtractQuantities(undone, operation.undone)
     operation.undone = undone
-    for (const scope of operation.scopes)
-      if (operation.number >= this.unsavedFrom(scope)) this.insertions?.undone(scope, operation, amount)
+    const withholder = this.withholderOf(operation)
+    if (withholder !== undefined) this.insertions?.undone(withholder, operation, amount)
     return noteOf(
       this.find(operation) ?? { operation, journalled: undefined },
       this.tallies?.ofUndo(operation, amount),
@@ -280,18 +280,27 @@ export class CheckpointLog {
     return this.insertions && scope && scopeKeys(scope)[0]
   }
 
-  /** The moves of a withholding session that no stored save, finalisation or operator has made final, oldest first. */
+  /** The moves of a withholding scope that no stored save, finalisation or operator has made final, oldest first. */
   unsavedMoves(scope: string): ScopedOperation[] {
     const at = this.unsavedFrom(scope)
-    return at < this.next && this.scopes.get(scope)?.changes ? this.since(scope, { at }) : []
+    if (at >= this.next || !this.scopes.get(scope)?.changes) return []
+    return this.since(scope, { at }).filter((operation) => this.withholderOf(operation) === scope)
   }
 
-  /** The node cannot hasten the save of a manual mark, nor that of a game in another process, which therefore has to ask for withholding. */
+  /** The number from which the scope's insertions are withheld. Only a session in this process withholds without saying so in its mark. */
   private unsavedFrom(scope: string): number {
-    const { isRemote, marks } = this.scopes.get(scope) ?? {}
-    if (marks?.at(-1)?.kind !== 'managed') return Number.POSITIVE_INFINITY
-    if (isRemote && !marks.at(-1)!.withholds) return Number.POSITIVE_INFINITY
+    const { isRemote, marks = [] } = this.scopes.get(scope) ?? {}
+    const newest = marks.at(-1)
+    if (newest?.kind === 'manual' && newest.withholds) return firstNumber(marks)
+    if (newest?.kind !== 'managed' || (isRemote && !newest.withholds)) return Number.POSITIVE_INFINITY
     return Math.max(finalBelowOf(marks), marks.find(({ kind }) => kind === 'managed')!.at)
+  }
+
+  /** The scope for which an operation's insertions are withheld, if any. One of several scopes counts once, for the first that withholds. */
+  withholderOf({ number, scopes }: ScopedOperation): string | undefined {
+    const scope =
+      scopes.length === 1 ? scopes[0] : scopes.find((each) => Number.isFinite(this.unsavedFrom(each)))
+    return scope !== undefined && number >= this.unsavedFrom(scope) ? scope : undefined
   }
 
   private countDeposits(scope: string, { marks, operations }: Followed): void {
@@ -345,7 +354,7 @@ export class CheckpointLog {
   beginning(
     { madeMs, scope, text }: MarkFacts,
     kind: MarkKind = 'manual',
-    remote?: RemoteFacts,
+    traits?: MarkTraits,
   ): ScopeMarks[] {
     const changed: ScopeMarks[] = []
     const room = MAX_SCOPES - (this.scopes.has(scope) ? 0 : 1)
@@ -363,7 +372,7 @@ export class CheckpointLog {
       isKept: true,
       kind,
       isOfThisRun: true,
-      ...remote,
+      ...traits,
     }
     changed.push({ scope, marks: [...marks, mark] })
     return changed
@@ -737,7 +746,8 @@ export class CheckpointLog {
       if (!followed || number < firstNumber(followed.marks)) continue
       this.retain(followed, kept)
       this.deposits?.add(scope, kept.operation)
-      if (this.insertions && number >= this.unsavedFrom(scope)) this.insertions.moved(scope, kept.operation)
+      if (this.insertions && this.withholderOf(kept.operation) === scope)
+        this.insertions.moved(scope, kept.operation)
       if (followed.changes > MAX_CHANGES_OF_SCOPE) this.giveUpOldest(scope)
       if (this.changes > MAX_SCOPED_CHANGES) this.giveUpOldest(this.largest())
     }

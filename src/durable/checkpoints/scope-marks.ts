@@ -23,8 +23,8 @@ const KINDS: readonly MarkKind[] = ['manual', 'managed', 'finalised']
  */
 export type RemoteStage = 'opening' | 'open'
 
-/** What the mark of a session in another process says about it. */
-export type RemoteFacts = Pick<Mark, 'stage' | 'withholds'>
+/** What a new mark says about a save that the game writes by itself. */
+export type MarkTraits = Pick<Mark, 'stage' | 'withholds'>
 
 /** The journal stores the position in this list, and nothing for a mark without such a session. */
 const STAGES: readonly RemoteStage[] = ['opening', 'open']
@@ -40,7 +40,7 @@ export interface Mark {
   readonly isKept: boolean
   readonly kind: MarkKind
   readonly stage?: RemoteStage | undefined
-  /** Whether the game in another process has asked to have this session's unsaved insertions withheld. It outlasts the stage, because the undo needs those items. */
+  /** Whether the unsaved insertions of a save that the game writes by itself are withheld. It outlasts the stage, because the undo needs those items. */
   readonly withholds?: true
   /** The scope's operations below this number are never undone, because an operator has settled its save. */
   readonly finalBelow?: number

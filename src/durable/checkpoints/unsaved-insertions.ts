@@ -12,6 +12,7 @@ import { isUndone, type ScopedOperation } from './scoped-operation.js'
 /** The undo log, from which the unsaved insertions are derived. */
 interface InsertionSource {
   unreconciled(): readonly string[]
+  manual(): readonly string[]
   unsavedMoves(scope: string): readonly ScopedOperation[]
 }
 
@@ -80,7 +81,7 @@ export class UnsavedInsertions implements InsertionsView {
   private followNames(): boolean {
     if (this.namesRevision === this.names.revision) return false
     this.namesRevision = this.names.revision
-    for (const scope of this.log.unreconciled()) this.recount(scope)
+    for (const scope of [...this.log.unreconciled(), ...this.log.manual()]) this.recount(scope)
     return true
   }
 

@@ -2,6 +2,7 @@ import { CheckpointForeignError, ConflictError, InvalidArgumentError } from '../
 import { requireKnownOptions } from '../../base/model/options.js'
 import { type MarkFacts, readMark } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
+import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import { Decisions, type ReconcileChoice } from './decisions.js'
 import { inTurns } from './in-turns.js'
@@ -22,6 +23,17 @@ export interface Checkpoint {
    * @throws DiskFullError, JournalFailedError, NotRunningError
    */
   readonly durable: Promise<void>
+}
+
+/** Options of `Checkpoints.begin()`. */
+export interface CheckpointOptions {
+  /**
+   * By default, only the scope itself can take what it has deposited until a later mark is committed. With false others
+   * can at once, and a crash then leaves the game to take those items out of its save, which may no longer have them.
+   */
+  readonly withholdUnsaved?: boolean
+  /** Goes on without a save that cannot be reconciled, although the operations after it may be doubled or lost. */
+  readonly accept?: boolean
 }
 
 /** Identifies the save that the game has loaded. */
@@ -54,23 +66,38 @@ export interface ReconcileOptions {
 export class Checkpoints {
   readonly #parts: CheckpointParts
   /** The scopes that are being reconciled, until that has ended. */
+  readonly #reconciling = new Set<string>()
+  /** The scopes that this process has reconciled, each until its next mark. Each has a mark, so `MAX_SCOPES` bounds them. */
   readonly #reconciled = new Set<string>()
+  /** The number of this process's first operation. */
+  readonly #firstOfRun: number
 
   /** @internal */
   constructor(parts: CheckpointParts) {
     this.#parts = parts
+    this.#firstOfRun = parts.log.nextNumber
   }
 
   /**
    * Creates a mark. Call it in the same turn of the event loop in which the game captures the state to save.
    * Operations with this scope are logged from now on, until a later mark is committed.
-   * @throws InvalidArgumentError, ConflictError while the scope is being reconciled or if `node.saves` manages it,
+   * @throws InvalidArgumentError; ConflictError while the scope is being reconciled, if an earlier process has left
+   * operations that need `reconcile`, or if `node.saves` manages it;
    * NotRunningError, DiskFullError, JournalFailedError, OverloadedError. No mark was created.
    */
-  begin(scope: CheckpointScope): Checkpoint {
+  begin(scope: CheckpointScope, options: CheckpointOptions = {}): Checkpoint {
+    requireKnownOptions('begin', options, { withholdUnsaved: true, accept: true })
+    const { accept = false, withholdUnsaved = true } = options
     const key = scopeKey(scope)
     this.#requireIdle(key)
-    const { durable, facts } = beginMark(this.#parts, key, 'manual')
+    if (!accept) this.#requireReconciled(key)
+    const { durable, facts } = beginMark(
+      this.#parts,
+      key,
+      'manual',
+      withholdUnsaved ? { withholds: true } : {},
+    )
+    this.#reconciled.delete(key)
     return {
       mark: facts.text,
       get durable() {
@@ -120,15 +147,14 @@ export class Checkpoints {
     if (facts.scope !== scope)
       throw new CheckpointForeignError(`that checkpoint is of ${facts.scope}, not of ${scope}`)
     this.#requireIdle(scope)
-    this.#reconciled.add(scope)
+    this.#reconciling.add(scope)
     try {
-      return await this.#reconcile(
-        facts,
-        decisions,
-        this.#parts.host.environment.clock.monotonicMs() + timeoutMs,
-      )
+      const untilMs = this.#parts.host.environment.clock.monotonicMs() + timeoutMs
+      const reconciliation = await this.#reconcile(facts, decisions, untilMs)
+      this.#reconciled.add(scope)
+      return reconciliation
     } finally {
-      this.#reconciled.delete(scope)
+      this.#reconciling.delete(scope)
     }
   }
 
@@ -141,8 +167,19 @@ export class Checkpoints {
     return describeReconciliation(inTurns(scheduler, operations), outcomeOf)
   }
 
+  /** The commit of a new mark would make operations final that the loaded save may lack. */
+  #requireReconciled(scope: string): void {
+    const { log } = this.#parts
+    if (log.newestMark(scope)?.isOfThisRun || this.#reconciled.has(scope)) return
+    if (log.since(scope, { at: 0 }).some((move) => move.number < this.#firstOfRun && !isUndone(move)))
+      throw new ConflictError(
+        `${scope} has operations of an earlier run that its save may lack: pass the save's mark to checkpoints.reconcile first. ` +
+          'If that save is gone or was refused, pass { accept: true }, which may double or lose their items',
+      )
+  }
+
   #requireIdle(scope: string): void {
-    if (this.#reconciled.has(scope)) throw new ConflictError(`${scope} is being reconciled: wait for that`)
+    if (this.#reconciling.has(scope)) throw new ConflictError(`${scope} is being reconciled: wait for that`)
     if (this.#parts.log.isManaged(scope))
       throw new ConflictError(`${scope} is managed by node.saves on this server; use its session instead`)
   }

@@ -1,7 +1,7 @@
 import type { JournalPosition } from '../../base/model/brand.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { MARK_RANDOM_BYTES, type MarkFacts, markText, restoreTag } from '../../durable/checkpoints/mark.js'
-import type { MarkKind, RemoteFacts, ScopeMarks } from '../../durable/checkpoints/scope-marks.js'
+import type { MarkKind, MarkTraits, ScopeMarks } from '../../durable/checkpoints/scope-marks.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 
 /** A mark that has been appended to the journal. */
@@ -29,7 +29,7 @@ export function beginMark(
   parts: CheckpointParts,
   scope: string,
   kind: MarkKind,
-  remote?: RemoteFacts,
+  traits?: MarkTraits,
 ): NewMark {
   const { host, journal, log, openGroups, recorder, whenDurable } = parts
   host.requireWritable()
@@ -38,7 +38,7 @@ export function beginMark(
   // Writes that a flush has already taken precede the mark in the journal; the others have to be awaited separately.
   const earlier = openGroups()
   const linesSynced = recorder?.linesSoFar()
-  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, remote))
+  const position: JournalPosition = changeMarks(journal, log.beginning(facts, kind, traits))
   host.environment.probe?.markBegun?.({ mark: facts.text, position })
   return {
     facts,

@@ -100,7 +100,7 @@ export class Undo {
     host.requireWritable()
     const place = this.placeOf(partition, operation)
     const writes = canPart(operation) ? [partOfDeposit(operation, amount)] : reversed(operation)
-    const prepared = this.prepare(place, writes)
+    const prepared = this.prepare(place, writes, log.withholderOf(operation) ?? this.spender)
     if (!prepared) return false
     const undone = addQuantities(operation.undone, amount)
     const isWhole = undone >= amountOf(operation)
@@ -118,10 +118,10 @@ export class Undo {
     return true
   }
 
-  private prepare(place: BatchPlace, writes: readonly BatchWrite[]) {
+  private prepare(place: BatchPlace, writes: readonly BatchWrite[], spender: string) {
     try {
       return prepareBatch(place, writes, (entry) =>
-        this.parts.withdrawals(place.partition).escrow.undoable(entry, this.spender),
+        this.parts.withdrawals(place.partition).escrow.undoable(entry, spender),
       )
     } catch (error) {
       if (error instanceof InsufficientRightsError || error instanceof DefinitionMissingError)

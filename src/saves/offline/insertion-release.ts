@@ -45,7 +45,7 @@ export class InsertionRelease implements InsertionSaves {
   hasten(scope: string, urgency: Urgency): boolean {
     const session = this.sessionOf(scope)
     if (session) return session.hasten(urgency)
-    if (this.isRemote(scope)) return this.remote.games.isSaving(scope)
+    if (this.isSavedByGame(scope)) return this.remote.games.isSaving(scope)
     if (this.mayLoad(scope)) {
       this.loading.add(scope)
       this.load(scope)
@@ -73,7 +73,7 @@ export class InsertionRelease implements InsertionSaves {
   }
 
   isFailing(scope: string): boolean {
-    if (this.isRemote(scope)) return !this.remote.games.isSaving(scope)
+    if (this.isSavedByGame(scope)) return !this.remote.games.isSaving(scope)
     return this.failures.has(scope) || this.sessionOf(scope)?.failures.isFailing === true
   }
 
@@ -97,11 +97,12 @@ export class InsertionRelease implements InsertionSaves {
       )
       .map(([scope, { error }]) => ({ scope, cause: String(error) }))
     const { scopes = [] } = this.remote.stranded.neglected ?? {}
-    const ofRemote = scopes.filter((scope) => this.isRemote(scope) && this.parts.log.insertions?.has(scope))
+    const ofRemote = scopes.filter((scope) => this.isSavedByGame(scope) && this.parts.log.insertions?.has(scope))
     return [...ofEmbedded, ...ofRemote.map((scope) => ({ scope, cause: 'no game is reconciling it' }))]
   }
 
-  private isRemote(scope: string): boolean {
+  /** Whether the game writes the save by itself, in another process or with `node.checkpoints`. */
+  private isSavedByGame(scope: string): boolean {
     return this.parts.log.newestMark(scope)?.withholds === true
   }
 

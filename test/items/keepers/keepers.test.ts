@@ -76,7 +76,7 @@ for (const [beats, reserve] of [
 t.test('what an undo may need stays through idleness, a hand-over, a stop and a restart', async (t) => {
   const { mesh, mine } = await network(t)
   const scope = { player: 'steve' }
-  mine.checkpoints.commit(mine.checkpoints.begin(scope).mark)
+  mine.checkpoints.commit(mine.checkpoints.begin(scope, { withholdUnsaved: false }).mark)
   mine.storage('vault').deposit(ORE, 7, { scope })
   mine.storage('vault').deposit(ORE, 100)
   await mesh.pass(70_000)
@@ -85,7 +85,7 @@ t.test('what an undo may need stays through idleness, a hand-over, a stop and a 
   const again = await mesh.start('mine')
   await mesh.pass(15_000)
   t.equal(rights(again), 7)
-  again.checkpoints.commit(again.checkpoints.begin(scope).mark)
+  again.checkpoints.commit(again.checkpoints.begin(scope, { accept: true }).mark)
   await mesh.pass(6_000)
   t.equal(rights(again), 0)
 })

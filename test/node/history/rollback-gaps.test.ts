@@ -16,7 +16,8 @@ async function unsavedMove(t: Test) {
   const node = await zone()
   const scope = { player: 'steve' }
   const save = async (on: MeshNode) => {
-    const { durable, mark } = on.checkpoints.begin(scope)
+    // Some cases save again after a restart, with a state that matches the storages already.
+    const { durable, mark } = on.checkpoints.begin(scope, { accept: true })
     await mesh.passUntil(durable)
     on.checkpoints.commit(mark)
     await mesh.pass(2_000)

@@ -1,7 +1,7 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import type { CheckpointOperation, MeshNode, Reconciliation, Storage } from '../../../src/index.js'
+import type { CheckpointOperation, CheckpointOptions, MeshNode, Reconciliation, Storage } from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
 import { LoopbackMesh } from '../loopback-mesh.js'
 
@@ -115,13 +115,14 @@ t.test('a crash during the undo: each operation is undone once', async (t) => {
   t.ok(before.size > 2, `crashes before, during and after the undo: ${[...before].join(', ')}`)
 })
 
-/** Saves, does something, crashes, and loads the save again. */
+/** Saves, does something, crashes, and loads the save again. By default others may take the deposits, which tries the undo harder. */
 async function crashAfter(
   mesh: TestMesh,
   node: MeshNode,
   work: (vault: Storage) => void,
+  options: CheckpointOptions = { withholdUnsaved: false },
 ): Promise<{ node: MeshNode; mark: string }> {
-  const { durable, mark } = node.checkpoints.begin(STEVE)
+  const { durable, mark } = node.checkpoints.begin(STEVE, options)
   await mesh.passUntil(durable)
   node.checkpoints.commit(mark)
   work(vaultOf(node))
@@ -133,6 +134,47 @@ async function crashAfter(
 
 const undo = (mesh: TestMesh, node: MeshNode, mark: string): Promise<Reconciliation> =>
   mesh.passUntil(node.checkpoints.reconcile({ scope: STEVE, mark }, 'undo'))
+
+t.test('nobody else takes a deposit before the next commit, not even after a restart', async (t) => {
+  await using mesh = new TestMesh()
+  const [a, b] = [await mesh.start('a'), await mesh.start('b')]
+  await mesh.pass(5_000)
+  const deposit = (vault: Storage) => vault.deposit(DIAMOND, 10, { scope: STEVE })
+  const take = (node: MeshNode) => mesh.passUntil(vaultOf(node).take(DIAMOND, 64))
+  const { mark, node } = await crashAfter(mesh, a, deposit, {})
+  await mesh.pass(5_000)
+  for (const each of [node, b]) t.match(await take(each), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
+  t.same((await undo(mesh, node, mark)).remaining, [])
+  deposit(vaultOf(node))
+  t.ok(vaultOf(node).tryWithdraw(DIAMOND, 3, { scope: STEVE }), 'the scope gets its own deposit')
+  const next = node.checkpoints.begin(STEVE)
+  t.match(await take(node), { amount: 0n })
+  node.checkpoints.commit(next.mark)
+  await mesh.pass(2_000)
+  t.match(await take(b), { amount: 7n })
+})
+
+t.test('a deposit of two scopes is withheld once', async (t) => {
+  await using mesh = new TestMesh()
+  const a = await mesh.start('a')
+  for (const scope of [STEVE, WORLD]) a.checkpoints.commit(a.checkpoints.begin(scope).mark)
+  vaultOf(a).deposit(DIAMOND, 20)
+  vaultOf(a).deposit(DIAMOND, 10, { scope: [STEVE, WORLD] })
+  t.match(await mesh.passUntil(vaultOf(a).take(DIAMOND, 64)), { amount: 20n })
+})
+
+t.test('a scope with operations of an earlier run gets no mark until it is reconciled or accepted', async (t) => {
+  for (const way of ['reconciled', 'accepted']) {
+    await using mesh = new TestMesh()
+    const deposit = (vault: Storage) => vault.deposit(DIAMOND, 10, { scope: STEVE })
+    const { mark, node } = await crashAfter(mesh, await mesh.start('a'), deposit, {})
+    t.throws(() => node.checkpoints.begin(STEVE), { code: 'CONFLICT', message: /checkpoints\.reconcile/ })
+    if (way === 'accepted') node.checkpoints.begin(STEVE, { accept: true })
+    else await mesh.passUntil(node.checkpoints.reconcile({ scope: STEVE, mark }, 'keep'))
+    node.checkpoints.commit(node.checkpoints.begin(STEVE).mark)
+    t.match(await mesh.passUntil(vaultOf(node).take(DIAMOND, 64)), { amount: 10n }, way)
+  }
+})
 
 t.test('what somebody else has taken out is listed, and nothing falls below zero', async (t) => {
   await using mesh = new TestMesh()
