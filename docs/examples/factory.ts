@@ -63,7 +63,9 @@ export class Factory {
   private async open(laterSaves: readonly string[]): Promise<void> {
     const { engine } = this
     const { world } = engine
-    const open = { op: 'saves.open', scope: { world: this.name }, mark: world.mark, position: world.position }
+    const save = { scope: { world: this.name }, mark: world.mark, position: world.position }
+    // Withheld exports would arrive only when the oldest autosave has them.
+    const open = { op: 'saves.open', ...save, withholdUnsaved: false }
     let session = await this.call(open)
     while (session.pending) session = await engine.nextTick().then(() => this.call(open))
     // The node has accepted the chosen autosave, and has undone the moves that the later ones contain.

@@ -12,7 +12,7 @@ export const COVERING = wordsOf(`
   backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:8
   disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
   withdrawals+beats:2 fair+beats:2 containers+beats:2 backups+beats:2 histories+beats:1
-  ageing+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6
+  ageing+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6 engines:3
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
   crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2 deals+sick:3
@@ -23,7 +23,7 @@ export const COVERING = wordsOf(`
 export const FRESH = wordsOf(`
   mixed:20 mixed+beats:10 withdrawals:10 strong:6 worlds:4 backends:4 ageing:4 ageing+beats:4 long-lives:1
   flood:1 take-overs:16 take-overs+keepers+beats:8 take-overs+keepers:3 renamed-saves+keepers:8
-  mixed+packs:4 deals:8 cheats:8 storage-mod:20
+  mixed+packs:4 deals:8 cheats:8 engines:8 storage-mod:20
   chests+rationing:6 chests+keepers+rationing:2 containers+rationing:3 containers+keepers+beats+rationing:3
   transfers+rationing:2 crossings+rationing:2 withdrawals+rationing:2 requests+rationing:2 cheats+rationing:3
   mixed+rounds:8 take-overs+keepers+beats+rounds:4 withdrawals+rounds:3 factory+rounds:2

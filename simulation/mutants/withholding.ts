@@ -1,4 +1,6 @@
+import { MessageType } from '../../src/base/codec/message-type.js'
 import { CheckpointLog } from '../../src/durable/checkpoints/checkpoint-log.js'
+import { marksFromTuple } from '../../src/durable/checkpoints/scope-marks.js'
 import { UnsavedInsertions } from '../../src/durable/checkpoints/unsaved-insertions.js'
 import { Debts } from '../../src/items/withdrawals/core/debts.js'
 import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
@@ -34,6 +36,38 @@ export const withholdingMutants: readonly Mutant[] = [
       run.override(RemoteSessions.prototype, 'open', (open) => {
         return function (this: RemoteSessions, scope, save, options) {
           return open.call(this, scope, save, { ...options, withholdUnsaved: false })
+        }
+      }),
+  },
+  {
+    ...common,
+    workload: 'engines',
+    name: 'an-engine-withholds-nothing',
+    apply: (run) =>
+      run.override(RemoteSessions.prototype, 'open', (open) => {
+        return function (this: RemoteSessions, scope, save, options) {
+          return open.call(this, scope, save, { ...options, withholdUnsaved: false })
+        }
+      }),
+  },
+  {
+    ...common,
+    workload: 'engines',
+    withinSeeds: 30,
+    name: 'a-crash-in-an-undo-frees-its-insertions',
+    apply: (run) =>
+      run.override(CheckpointLog.prototype, 'replay', (replay) => {
+        return function (this: CheckpointLog, type, tuple) {
+          if (type !== MessageType.withholdingCheckpoints) return replay.call(this, type, tuple)
+          const { marks, scope } = marksFromTuple(tuple)
+          this.apply({
+            scope,
+            marks: marks.map(({ withholds, ...mark }) => ({
+              ...mark,
+              ...(mark.stage && withholds && { withholds }),
+            })),
+          })
+          return true
         }
       }),
   },

@@ -89,6 +89,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   'copy-hunt': { adjust: using('copies', forCopyHunt) },
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   distant: { servers: 3, adjust: steps(withoutForgetting, using('backends', forDistant)) },
+  engines: ofSaves,
   expiry: { adjust: using('expiry', forExpiry) },
   factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
   fair: ofSaves,

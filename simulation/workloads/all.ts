@@ -13,6 +13,7 @@ import { crossings } from './crossings.js'
 import { cheats, deals } from './deals/deals.js'
 import { disposables } from './disposables/disposables.js'
 import { distant } from './distant.js'
+import { engines } from './engines/engines.js'
 import { events } from './events.js'
 import { expiry } from './expiry.js'
 import { factory } from './factory/factory.js'
@@ -122,6 +123,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     takeOvers,
     fair,
     claimedSaves,
+    engines,
     renamedSaves,
     keeperUpkeep,
     keeperRetirement,

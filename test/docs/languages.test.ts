@@ -24,7 +24,7 @@ const ROWS: readonly Row[] = [
     'save and close',
     ['session.save', 'session.close'],
     ['saves.confirm'],
-    ['Inventory.save', 'InventorySession.close'],
+    ['SiloMeshClient.autosave', 'Inventory.save', 'InventorySession.close'],
     NO_INVENTORY,
   ],
   [

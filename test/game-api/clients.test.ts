@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import { startLossyNode } from '../../scripts/play/lossy-node.js'
 import { luanti } from '../../scripts/play/luanti.js'
+import { until } from '../until.js'
 
 /** Returns what needs an installed program, or skips the test. */
 function ifInstalled<Value>(t: Test, make: () => Value): Value | undefined {
@@ -55,10 +56,18 @@ t.test('the Luanti mod', async (t) => {
     new URL('../../../integrations/debt-cases.json', import.meta.url),
     join(directory, 'debt-cases.json'),
   )
+  const takeOfEve = async () => {
+    const ofEve = node.storage('vault:eve')
+    await until(() => ofEve.quantity('silo_mesh_test:ticket'), { is: 7n })
+    t.notOk(ofEve.tryWithdraw('silo_mesh_test:ticket', 7), 'a deposit is withheld until the map is saved')
+    await until(() => ofEve.tryWithdraw('silo_mesh_test:ticket', 7))
+    await writeFile(join(directory, 'taken'), '')
+  }
   pretend('loading')
   const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
     if (line.includes('"a loading node"')) pretend('refused')
     if (line.includes('"a refused node"')) pretend('ready')
+    if (line.includes('"a distant part of the map"')) takeOfEve().catch(t.threw.bind(t))
     if (line.includes('"new token"')) void changeToken().then(() => own.deposit('former:ticket', 5))
   })
   t.match(lines.at(-1), /a chest refills/, lines.join(' '))

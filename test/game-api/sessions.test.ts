@@ -61,7 +61,7 @@ const gems = (node: MeshNode) => node.storage('vault').quantity('gem')
 t.test('another server undoes exactly the moves beyond the position of the save', async (t) => {
   await using mesh = new TestMesh()
   const { a, atA, atB } = await twoServers(mesh)
-  let saved = await atA.logIn()
+  let saved = await atA.logIn({ withholdUnsaved: false })
   for (let count = 0; count < 40; count++) saved = await atA.insert(saved, 1)
   const lost = await atA.insert(saved, 24)
   a.storage('vault').tryWithdraw('gem', 50)

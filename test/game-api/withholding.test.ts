@@ -25,6 +25,11 @@ async function unsavedGems(t: Test, options: object = WITHHELD) {
   return { mesh, a, b, game, mark, saved, position, attend, take }
 }
 
+async function load(mesh: TestMesh, game: ReturnType<typeof gameOf>, save: object): Promise<Json> {
+  const result = await game.call({ op: 'saves.open', scope, ...save })
+  return result.pending ? mesh.pass(100).then(() => load(mesh, game, save)) : result
+}
+
 t.test('a take waits for the save, whose report passes the requests that are queued', async (t) => {
   const { attend, game, mark, mesh, position } = await unsavedGems(t)
   const taking = game.call(move('take', 'gem', 10, { timeoutMs: 30_000 }))
@@ -76,23 +81,29 @@ t.test('a restarted game hears first of the saves that lock items, and is told t
   t.strictSame(await stranded('third'), [true, 'zoe', 'ann'])
 })
 
-t.test('an unsaved insertion outlasts a restart, and its undo waits for a peer', async (t) => {
-  const { b, mark, mesh, saved, take } = await unsavedGems(t)
-  mesh.crash('a')
-  mesh.cut('a', 'b')
-  const game = gameOf(mesh, await mesh.start('a'))
-  const load = async (): Promise<Json> => {
-    const result = await game.call({ op: 'saves.open', scope, mark, position: saved, ...WITHHELD })
-    return result.pending ? mesh.pass(100).then(load) : result
-  }
-  t.match(await load(), { error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /heard from a peer/ } })
-  mesh.heal()
-  await mesh.pass(30_000)
-  t.match(await mesh.passUntil(take(b)), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
-  t.match(await load(), { corrections: [] })
-  await mesh.pass(1_000)
-  t.equal(b.storage('vault').quantity('gem'), 0n)
-})
+for (const [keeper, options] of [
+  ['a store', WITHHELD],
+  ['an engine', {}],
+] as const)
+  t.test(
+    `the unsaved insertion of ${keeper} outlasts a restart, and its undo waits for a peer`,
+    async (t) => {
+      const { b, mark, mesh, saved, take } = await unsavedGems(t, options)
+      mesh.crash('a')
+      mesh.cut('a', 'b')
+      const game = gameOf(mesh, await mesh.start('a'))
+      const save = { mark, position: saved, ...options }
+      t.match(await load(mesh, game, save), {
+        error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /heard from a peer/ },
+      })
+      mesh.heal()
+      await mesh.pass(30_000)
+      t.match(await mesh.passUntil(take(b)), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
+      t.match(await load(mesh, game, save), { corrections: [] })
+      await mesh.pass(1_000)
+      t.equal(b.storage('vault').quantity('gem'), 0n)
+    },
+  )
 
 t.test('a crash at any moment of the undo frees no unsaved insertion', async (t) => {
   for (const crashMs of [1, 4, 8, 12, 16, 20, 24]) {
@@ -112,10 +123,31 @@ t.test('a crash at any moment of the undo frees no unsaved insertion', async (t)
   }
 })
 
-t.test('a session that does not ask has nothing withheld, and that of an engine cannot ask', async (t) => {
-  const { b, game, mesh, take } = await unsavedGems(t, { claimed: true })
+t.test('nothing is withheld for a claimed session that does not ask, or for one that declines', async (t) => {
+  for (const options of [{ claimed: true }, { withholdUnsaved: false }]) {
+    const { b, mesh, take } = await unsavedGems(t, options)
+    t.match(await mesh.passUntil(take(b)), { amount: 10n })
+  }
+})
+
+t.test("an engine's insertion arrives with its autosave, for which no take waits", async (t) => {
+  const { a, attend, b, game, mark, mesh, position, take } = await unsavedGems(t, {})
+  await attend({ open: [mark] })
+  for (const node of [a, b])
+    t.match(await Promise.race([take(node), mesh.pass(500)]), {
+      amount: 0n,
+      shortfall: { locked: { unsaved: 10n } },
+    })
+  await game.call({ op: 'saves.confirm', session: mark, position })
+  await mesh.pass(2_000)
   t.match(await mesh.passUntil(take(b)), { amount: 10n })
-  t.match(await game.call({ op: 'saves.open', scope: { player: 'bob' }, withholdUnsaved: true }), {
-    error: { code: 'INVALID_ARGUMENT', message: /needs claimed/ },
-  })
+})
+
+t.test('an autosave that a crash has left unconfirmed counts with the next one', async (t) => {
+  const { attend, b, game, mark, mesh, position, take } = await unsavedGems(t, {})
+  const resumed = await load(mesh, game, { mark, position })
+  t.match([resumed, await mesh.passUntil(take(b))], [{ ready: true, corrections: [] }, { amount: 0n }])
+  await attend({ stored: [{ session: resumed.mark, position: resumed.position }] })
+  await mesh.pass(2_000)
+  t.match(await mesh.passUntil(take(b)), { amount: 10n })
 })

@@ -1,5 +1,7 @@
+import java.lang.reflect.Method;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -26,6 +28,7 @@ final class StampedPlayer implements Inventory {
     public static void main(String[] words) throws Exception {
         mesh = new SiloMeshClient(URI.create(words[0]), Path.of(words[1]), "test", GAME);
         await(mesh::connect);
+        reportAutosave();
         String saved = words.length > 2 ? words[2] : null;
         StampedPlayer player = new StampedPlayer();
         player.gold = saved == null ? 0 : 4;
@@ -43,6 +46,16 @@ final class StampedPlayer implements Inventory {
             System.out.println(player.gold);
         }
         Runtime.getRuntime().halt(0);
+    }
+
+    /** A client before 1.0 lacks that call. */
+    private static void reportAutosave() throws Exception {
+        Supplier<CompletableFuture<Set<Scope>>> write = () -> CompletableFuture.completedFuture(Set.of());
+        for (Method method : SiloMeshClient.class.getMethods()) {
+            if (method.getName().equals("autosave")) {
+                method.invoke(mesh, write);
+            }
+        }
     }
 
     private static <T> T await(Supplier<CompletableFuture<T>> call) throws Exception {

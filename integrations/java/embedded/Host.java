@@ -27,7 +27,7 @@ public final class Host {
     private record EmptyChest(Path file) implements Inventory {
         String open(SiloMeshClient mesh) throws Exception {
             String stamp = Files.exists(file) ? Files.readString(file) : null;
-            InventorySession session = InventorySession.open(mesh, Scope.world("chest"), stamp, this);
+            InventorySession session = InventorySession.builder(mesh, Scope.world("chest")).saveAlone().open(stamp, this);
             return GAME.await(session.ready().handle((ready, failure) -> failure == null ? "open" : "" + failure), PATIENCE);
         }
 

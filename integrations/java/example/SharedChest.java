@@ -34,7 +34,7 @@ public final class SharedChest implements Inventory {
     public final SessionStorage vault;
     private final Player player;
 
-    /** Call it when the player logs in, and {@code session.close()} when he logs out. */
+    /** Call it when the player logs in, and {@code session.close()} when he logs out. The plugin also reports each autosave. */
     public SharedChest(SiloMeshClient mesh, String id, Player player) {
         this.player = player;
         session = InventorySession.builder(mesh, Scope.player(id))

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import silomesh.EmbeddedNode;
@@ -17,7 +18,7 @@ import silomesh.SiloMeshClient;
 import silomesh.TickExecutor;
 
 /**
- * A game loop of 20 ticks a second, in which players use the example's chest and change servers, the engine saves at
+ * A game loop of 20 ticks a second, in which players use the example's chest and change servers, the engine autosaves at
  * random ticks, and the game contends for a lock. It runs its node from the jar, and reports to the play in lines of
  * JSON.
  */
@@ -64,6 +65,7 @@ public final class Game {
 
     private void run() throws Exception {
         executor.await(mesh.connect(), PATIENCE);
+        autosave();
         Map<String, Long> kit = new HashMap<>();
         for (String player : PLAYERS) {
             if (player.startsWith(name)) {
@@ -85,8 +87,18 @@ public final class Game {
             } else if (pending == 0 && online.values().stream().allMatch(chest -> chest.session.isReady())) {
                 System.out.println(isReported ? report() : "{\"idle\":true}");
             }
+            if (random.nextDouble() < SAVE_CHANCE) {
+                autosave();
+            }
             mesh.flush();
         }
+    }
+
+    private void autosave() {
+        mesh.autosave(() -> {
+            online.keySet().forEach(SavedPlayer::save);
+            return CompletableFuture.completedFuture(Set.of());
+        });
     }
 
     /** Tells the play which process to kill, once that answers. */
@@ -147,8 +159,6 @@ public final class Game {
                 player.save();
                 player.sendTo(otherGame);
                 System.out.println("{\"switched\":1}");
-            } else if (random.nextDouble() < SAVE_CHANCE) {
-                player.save();
             }
         }
         if (!isContending) {

@@ -7,10 +7,10 @@
 -- storage undoes whatever followed its position.
 local mod = ...
 local accounts, client, items, scopes = mod.accounts, mod.client, mod.items, mod.scopes
+local confirmations = mod.confirmations
 local exchange = {}
 
--- The engine does not report its saves. After this much game time one has certainly happened.
-local SAVED_AFTER_S = (tonumber(minetest.settings:get("server_map_save_interval")) or 5.3) + 3
+local SAVED_AFTER_S = confirmations.SAVED_AFTER_S
 local MOST_WISHES = 8
 local FORGET_AFTER_S = SAVED_AFTER_S + 60
 local TAKE_TIMEOUT_MS = 500
@@ -76,7 +76,13 @@ local function store(state, meta, mark, position, changes)
 	meta:set_string("mark", mark)
 	meta:set_string("position", ("%.0f"):format(position))
 	meta:mark_as_private({ "mark", "position" })
-	state.saved_at, state.is_unconfirmed = now + SAVED_AFTER_S, true
+	state.saved_at = now + SAVED_AFTER_S
+	-- A new node may move items only once it is on disk, since a crash could otherwise take it out of the world,
+	-- and nothing would be undone.
+	confirmations.expect(state.scope, state.pos, mark, position, function(is_accepted)
+		state.is_ready = state.is_ready or is_accepted
+		state.is_open = state.is_open and is_accepted
+	end)
 	accounts.settle(meta)
 end
 
@@ -92,7 +98,8 @@ local function open(state, meta)
 	if mark and not mark:find("mark1:" .. client.server_id() .. ":", 1, true) then
 		return begin_anew(state, meta, "it was last used with another node")
 	end
-	state.is_busy, state.confirmation = true, nil
+	state.is_busy = true
+	confirmations.cancel(state.scope)
 	local position = mark and tonumber(meta:get_string("position"))
 	client.call({ op = "saves.open", scope = { world = state.scope }, mark = mark, position = position }, function(result)
 		answer(state, function(present)
@@ -110,22 +117,6 @@ local function open(state, meta)
 			end
 		end)
 	end)
-end
-
--- Tells the storage of a position once it is on disk. A new node may move items only then, since a crash could
--- otherwise take it out of the world, and nothing would be undone.
-local function confirm_saved(state, meta)
-	local due = state.confirmation
-	if due and now >= due.at then
-		state.confirmation = nil
-		client.call({ op = "saves.confirm", session = due.mark, position = due.position }, function(result)
-			state.is_ready = state.is_ready or not result.error
-			state.is_open = state.is_open and not result.error
-		end)
-	elseif not due and state.is_unconfirmed then
-		state.is_unconfirmed = false
-		state.confirmation = { at = state.saved_at, mark = meta:get("mark"), position = tonumber(meta:get("position")) }
-	end
 end
 
 local function explain(player_name, amount, reason)
@@ -233,7 +224,6 @@ function exchange.visit(pos)
 		return
 	end
 	if state.is_open then
-		confirm_saved(state, meta)
 		accounts.settle(meta)
 		if state.is_ready and client.is_answering() then
 			start_exchange(state, meta)
@@ -291,6 +281,7 @@ end
 function exchange.dug(fields)
 	if fields.scope and fields.mark and fields.position then
 		scopes.forget(fields.scope)
+		confirmations.forget(fields.scope)
 		local closing = { op = "saves.confirm", session = fields.mark, position = tonumber(fields.position), closed = true }
 		minetest.after(SAVED_AFTER_S, client.call, closing)
 	end

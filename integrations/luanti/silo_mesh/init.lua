@@ -24,6 +24,8 @@ local mod = {
 	url = setting("url", "http://127.0.0.1:7420"):gsub("/+$", ""),
 	storage = setting("storage", "vault"),
 	name = setting("client", "luanti"),
+	-- Each value begins with the time at which it was written, and scopes.lua removes the old ones.
+	notes = minetest.get_mod_storage(),
 }
 
 -- The ids have to differ between starts and between games, and need not be secret.
@@ -49,6 +51,7 @@ mod.serialize = load_part("serialize")
 mod.items = load_part("items")
 mod.accounts = load_part("account")
 mod.scopes = load_part("scopes")
+mod.confirmations = load_part("confirmations")
 mod.exchange = load_part("exchange")
 mod.window = load_part("window")
 load_part("nodes")

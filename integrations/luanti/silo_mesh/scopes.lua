@@ -7,7 +7,7 @@ local scopes = {}
 -- A tool may keep a node as an item for a long time.
 local REMOVALS_KEPT_S = 30 * 24 * 60 * 60
 
-local removals = minetest.get_mod_storage()
+local removals = mod.notes
 for scope, removal in pairs(removals:to_table().fields) do
 	if os.time() - tonumber(removal:match("^%d+")) > REMOVALS_KEPT_S then
 		removals:set_string(scope, "")

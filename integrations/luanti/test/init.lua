@@ -150,6 +150,24 @@ local function moved_before_a_crash(origin)
 	assert(keeps_scope(origin:offset(0, 2, 0)), "a chest that was moved before a crash has lost its session")
 end
 
+-- No player is near this chest, so it gets no visit after its deposit. The test creates a file once it has the items.
+local function inactive_chest(pos)
+	local is_emerged = false
+	minetest.emerge_area(pos, pos, function() is_emerged = true end)
+	await("a distant part of the map", function() return is_emerged end)
+	local inventory = place(pos, "silo_mesh:personal_chest")
+	minetest.get_meta(pos):set_string("owner", "eve")
+	inventory:add_item("main", "silo_mesh_test:ticket 7")
+	repeat
+		coroutine.yield()
+		tick(pos)
+	until inventory:is_empty("main")
+	await("the deposit of an inactive chest arrives", function()
+		local file = io.open(minetest.get_worldpath() .. "/taken")
+		return file and file:close()
+	end)
+end
+
 local function refill(pos)
 	submit({ quit = "true" })
 	io.write(minetest.write_json({ step = "new token" }), "\n")
@@ -203,6 +221,7 @@ local function scenario()
 	inventory:set_list("out", {})
 	await("an empty chest can be dug", function() return chest.can_dig(CHEST) end)
 
+	inactive_chest(vector.new(500, 1, 1))
 	refill(personal_chest(personal))
 end
 

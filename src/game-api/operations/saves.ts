@@ -95,7 +95,7 @@ export const saveOperations = {
       withholdUnsaved: v.exactOptional(
         described(
           v.boolean(),
-          'Only this session can take its insertions until they are saved. It needs claimed, and a game that saves after every move, reports that in saves.attend, and polls saves.stranded.',
+          'Only this session can take its insertions until they are saved. Without claimed it is the default, and the game confirms each autosave. With claimed, it needs a game that saves after every move, reports that in saves.attend, and polls saves.stranded.',
         ),
       ),
       ifStranded: v.exactOptional(
@@ -226,7 +226,7 @@ export const saveOperations = {
       ),
       stored: reported(
         v.strictObject({ session: v.string(), position }),
-        'The saves of sessions with withholdUnsaved that have just been stored. Send them at once, since a take may be waiting. Each still needs saves.confirm.',
+        'The saves of withholding sessions that have just been stored. Send them at once, since a take may be waiting. Each still needs saves.confirm.',
       ),
       failing: reported(
         v.strictObject({

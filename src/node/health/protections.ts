@@ -97,7 +97,7 @@ const OF_UPGRADE = {
   ],
   withholding: [
     'the withholding of unsaved insertions, so a player who makes a state unsaveable can double items there',
-    'Upgrade each such server of 0.10.0, and its Java client. A client of your own passes `withholdUnsaved` to the game API. Saves that an engine writes cannot be withheld.',
+    'Upgrade each such server of 0.10.0, and its Java client. A client of your own that claims its saves passes `withholdUnsaved` to the game API.',
   ],
   defaultsOf09: [
     'the defaults of 0.9, so unsaved insertions can be doubled there, and its restores give back what deals gave away',

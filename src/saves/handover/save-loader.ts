@@ -16,7 +16,6 @@ import {
 } from '../../base/model/errors.js'
 import { UNDO_BORROW_MS } from '../../base/model/timings.js'
 import { pause } from '../../base/util/deadline.js'
-import { isUndone } from '../../durable/checkpoints/scoped-operation.js'
 import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
 import {
   beginHandover,
@@ -42,6 +41,7 @@ import type { CheckedSaveOptions, StoredSave } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { GameCallbacks, SwapMark } from '../session/game-callbacks.js'
 import type { HandoverChannel } from './handover-channel.js'
+import { needsPeer } from './needs-peer.js'
 
 /** The pause before a request is repeated doubles from the first value to the second. */
 const FIRST_PAUSE_MS = 10
@@ -348,20 +348,8 @@ export class SaveLoader {
     this.untilMs += this.nowMs() - sinceMs
   }
 
-  /**
-   * Whether this server must hear from a peer before it can undo the save's insertions. Until then it may spend none of
-   * its former rights (invariant W7), so the items would stay in their storages for good. An insertion that the session
-   * has taken back counts too, because the undo of that take returns the items first.
-   */
   private needsPeer(mark: SaveMark): boolean {
-    const { isCertain, log } = this.parts
-    if (isCertain() || !log.hasMark(mark.checkpoint)) return false
-    const at = mark.kind === 'remote' ? mark.position : log.require(mark.checkpoint).at
-    return log
-      .unsavedMoves(this.scope)
-      .some(
-        (move) => move.number >= at && !isUndone(move) && move.changes.some(({ deposited }) => deposited > 0),
-      )
+    return needsPeer(this.parts, mark.checkpoint, mark.kind === 'remote' ? mark.position : undefined)
   }
 
   /** @throws SaveOwnerUnavailableError */

@@ -23,7 +23,8 @@ const MAX_FAILURES = 4_096
  *
  * An open session is asked to save. A save without a session is loaded through what the game has *lent* to
  * the library, which undoes the insertions, because its player may never return. A game in another process does both
- * by itself: it saves after every move, and reconciles the saves that the node names as stranded.
+ * by itself if it has a store: it saves after every move, and reconciles the saves that the node names as stranded. Nothing
+ * hastens an engine's autosave or a game's checkpoint.
  */
 export class InsertionRelease implements InsertionSaves {
   /** At most `LOADS_AT_ONCE` scopes, each removed when its load is over. */
@@ -97,7 +98,9 @@ export class InsertionRelease implements InsertionSaves {
       )
       .map(([scope, { error }]) => ({ scope, cause: String(error) }))
     const { scopes = [] } = this.remote.stranded.neglected ?? {}
-    const ofRemote = scopes.filter((scope) => this.isSavedByGame(scope) && this.parts.log.insertions?.has(scope))
+    const ofRemote = scopes.filter(
+      (scope) => this.isSavedByGame(scope) && this.parts.log.insertions?.has(scope),
+    )
     return [...ofEmbedded, ...ofRemote.map((scope) => ({ scope, cause: 'no game is reconciling it' }))]
   }
 

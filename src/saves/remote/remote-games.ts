@@ -120,9 +120,12 @@ export class RemoteGames {
     return mark.stage === 'open' && this.reportOf(game) !== undefined
   }
 
-  /** Whether the session's next save can be expected soon: its game is heard from, and reports no failure of it. */
+  /**
+   * Whether the session's next save can be expected soon: its game is heard from, and reports no failure of it. An engine's
+   * autosave may be minutes away, so no take waits for that.
+   */
   isSaving(scope: string): boolean {
-    if (!this.isPlayed(scope)) return false
+    if (!this.isPlayedWithStore(scope)) return false
     const game = this.sessionClients.get(scope)!
     const report = this.reportOf(game)
     const heardMs = Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)

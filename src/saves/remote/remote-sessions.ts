@@ -48,6 +48,7 @@ import { isBehind, parseSaveNumber, printSaveNumber, type SaveNumber } from '../
 import { nextState, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
+import { needsPeer } from '../handover/needs-peer.js'
 import { SaveLoader } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
 import { reportSurplus } from '../inventory/outflow.js'
@@ -79,7 +80,7 @@ export interface RemoteOpenOptions {
   readonly claimed?: boolean | undefined
   /** How long the owner of a claimed save may be silent before its mark is carried instead. */
   readonly takeOverAfterMs?: number | undefined
-  /** Nobody else may take the session's insertions until the game has stored them. It needs `claimed`. */
+  /** Nobody else may take the session's insertions until the game has stored them. It is the default without `claimed`. */
   readonly withholdUnsaved?: boolean | undefined
   /** The game only reconciles the save, and must not end the session of a login. */
   readonly ifStranded?: boolean | undefined
@@ -291,10 +292,6 @@ export class RemoteSessions {
       throw new InvalidArgumentError(
         'takeOverAfterMs needs claimed, because only a new revision in the store fences an absent server',
       )
-    if (options.withholdUnsaved && !options.claimed)
-      throw new InvalidArgumentError(
-        'withholdUnsaved needs claimed, because only a game with a store can save at once, and undo the insertions of a player who never returns',
-      )
     this.parts.host.requireWritable()
     this.parts.requireAccepted()
     this.parts.disk.requireNotAside()
@@ -379,7 +376,9 @@ export class RemoteSessions {
     try {
       const { checkpoint } = this.parse(session)
       const mark = this.requireLive(checkpoint)
-      if (!mark.withholds || stateOf(mark) !== 'open' || position <= mark.at) return
+      // A resumed session also withholds for the earlier ones, until its first save.
+      const freesAny = position > mark.at || log.keptMarks(checkpoint.scope)[0] !== mark
+      if (!mark.withholds || stateOf(mark) !== 'open' || !freesAny) return
       host.requireWritable()
       changeMarks(journal, [log.advancing(checkpoint, position, 'open')])
     } catch (error) {
@@ -493,7 +492,7 @@ export class RemoteSessions {
   }
 
   private begin(scope: string, loaded: Loaded, options: RemoteOpenOptions): RemoteSession {
-    const { claimed = false, withholdUnsaved } = options
+    const { claimed = false, withholdUnsaved = !claimed } = options
     const { corrections, handedOver } = loaded
     const { log, serverId } = this.parts
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
@@ -649,6 +648,8 @@ export class RemoteSessions {
     const { log, runningTime } = this.parts
     log.require(facts)
     await awaitStartupCheck(this.parts, untilMs)
+    // The handover refuses such a save until a peer is back.
+    if (position !== undefined && needsPeer(this.parts, facts, position)) return undefined
     // The later session may be that of another game on this node, to which the player has gone since this request was sent.
     if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, pending)
     const isTaken = this.owner.isReconciling(facts.scope) || this.registry.isEmbedded(facts.scope)

@@ -1,7 +1,13 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import type { CheckpointOperation, CheckpointOptions, MeshNode, Reconciliation, Storage } from '../../../src/index.js'
+import type {
+  CheckpointOperation,
+  CheckpointOptions,
+  MeshNode,
+  Reconciliation,
+  Storage,
+} from '../../../src/index.js'
 import { TestMesh } from '../../../src/testing.js'
 import { LoopbackMesh } from '../loopback-mesh.js'
 
@@ -143,7 +149,8 @@ t.test('nobody else takes a deposit before the next commit, not even after a res
   const take = (node: MeshNode) => mesh.passUntil(vaultOf(node).take(DIAMOND, 64))
   const { mark, node } = await crashAfter(mesh, a, deposit, {})
   await mesh.pass(5_000)
-  for (const each of [node, b]) t.match(await take(each), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
+  for (const each of [node, b])
+    t.match(await take(each), { amount: 0n, shortfall: { locked: { unsaved: 10n } } })
   t.same((await undo(mesh, node, mark)).remaining, [])
   deposit(vaultOf(node))
   t.ok(vaultOf(node).tryWithdraw(DIAMOND, 3, { scope: STEVE }), 'the scope gets its own deposit')
@@ -163,18 +170,21 @@ t.test('a deposit of two scopes is withheld once', async (t) => {
   t.match(await mesh.passUntil(vaultOf(a).take(DIAMOND, 64)), { amount: 20n })
 })
 
-t.test('a scope with operations of an earlier run gets no mark until it is reconciled or accepted', async (t) => {
-  for (const way of ['reconciled', 'accepted']) {
-    await using mesh = new TestMesh()
-    const deposit = (vault: Storage) => vault.deposit(DIAMOND, 10, { scope: STEVE })
-    const { mark, node } = await crashAfter(mesh, await mesh.start('a'), deposit, {})
-    t.throws(() => node.checkpoints.begin(STEVE), { code: 'CONFLICT', message: /checkpoints\.reconcile/ })
-    if (way === 'accepted') node.checkpoints.begin(STEVE, { accept: true })
-    else await mesh.passUntil(node.checkpoints.reconcile({ scope: STEVE, mark }, 'keep'))
-    node.checkpoints.commit(node.checkpoints.begin(STEVE).mark)
-    t.match(await mesh.passUntil(vaultOf(node).take(DIAMOND, 64)), { amount: 10n }, way)
-  }
-})
+t.test(
+  'a scope with operations of an earlier run gets no mark until it is reconciled or accepted',
+  async (t) => {
+    for (const way of ['reconciled', 'accepted']) {
+      await using mesh = new TestMesh()
+      const deposit = (vault: Storage) => vault.deposit(DIAMOND, 10, { scope: STEVE })
+      const { mark, node } = await crashAfter(mesh, await mesh.start('a'), deposit, {})
+      t.throws(() => node.checkpoints.begin(STEVE), { code: 'CONFLICT', message: /checkpoints\.reconcile/ })
+      if (way === 'accepted') node.checkpoints.begin(STEVE, { accept: true })
+      else await mesh.passUntil(node.checkpoints.reconcile({ scope: STEVE, mark }, 'keep'))
+      node.checkpoints.commit(node.checkpoints.begin(STEVE).mark)
+      t.match(await mesh.passUntil(vaultOf(node).take(DIAMOND, 64)), { amount: 10n }, way)
+    }
+  },
+)
 
 t.test('what somebody else has taken out is listed, and nothing falls below zero', async (t) => {
   await using mesh = new TestMesh()

@@ -22,9 +22,12 @@ final class Attendant {
     private static final long SHORTEST_PAUSE_MS = 5;
     /** A refused request would most likely be refused again at once. */
     private static final long AFTER_REFUSAL_MS = 5_000;
+    private static final long LAST_REPORT_MS = 1_000;
     /** The node's limit on a list, and few enough for its limit on a request. */
     private static final int MOST_ENDED = 4_096;
     private static final int MOST_FAILING = 2_048;
+    /** The most scopes that a node keeps, all of which one autosave may have. */
+    private static final int MOST_STORED = 131_072;
 
     private final Map<String, Object> holder;
     private final Transport transport;
@@ -75,10 +78,39 @@ final class Attendant {
 
     /** A save that finds no room here, or whose report is lost, frees its insertions with its confirmation instead. */
     synchronized void stored(String mark, long position) {
-        if (isRunning && stored.size() < MOST_ENDED) {
+        if (isRunning && stored.size() < MOST_STORED) {
             stored.merge(mark, position, Math::max);
             hurry();
         }
+    }
+
+    /**
+     * Frees the insertions in the saves that were stored while the client was closing, and whose confirmations it can send no
+     * longer. They would otherwise stay withheld until those saves are loaded again. The attendant's thread has ended.
+     */
+    void reportLastSaves() {
+        List<Map<String, Object>> saved = takeStored();
+        if (saved.isEmpty()) {
+            return;
+        }
+        List<Thread> reporting = List.of(workers.start("last saves", () -> {
+            try {
+                for (List<Map<String, Object>> some = saved; !some.isEmpty(); some = takeStored()) {
+                    transport.ask(Json.fields("op", "saves.attend", "holder", holder, "stored", some));
+                }
+            } catch (IOException | InterruptedException | SiloMeshException failure) {
+                Workers.LOG.log(Level.WARNING, "the node has not heard of the last saves, so their insertions stay withheld"
+                        + " until those saves are loaded again: " + failure);
+            }
+        }));
+        Workers.join(reporting, LAST_REPORT_MS);
+        workers.stop(reporting);
+    }
+
+    /** Removes as many of the stored saves as fit into one report. */
+    private synchronized List<Map<String, Object>> takeStored() {
+        List<String> marks = stored.keySet().stream().limit(MOST_ENDED).toList();
+        return marks.stream().map(mark -> Json.fields("session", mark, "position", stored.remove(mark))).toList();
     }
 
     /** Sends the next report without the usual pause. */
@@ -115,11 +147,9 @@ final class Attendant {
     private boolean attend() throws InterruptedException {
         List<String> over;
         List<Map<String, Object>> failing = new ArrayList<>();
-        List<Map<String, Object>> saved = new ArrayList<>();
+        List<Map<String, Object>> saved = takeStored();
         synchronized (this) {
             over = List.copyOf(ended);
-            stored.forEach((mark, position) -> saved.add(Json.fields("session", mark, "position", position)));
-            stored.clear();
             savers.forEach((mark, saver) -> saver.describeFailure(mark).ifPresent(failing::add));
         }
         Map<String, Object> held = hold == null || hold.isOver() ? null : hold.report();

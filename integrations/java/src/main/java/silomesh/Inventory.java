@@ -30,14 +30,15 @@ public interface Inventory extends ItemContainer {
 
     /**
      * Puts the stamp where the engine saves it atomically with the items, such as in the data of the player or the
-     * block entity. It is called with every change, so it must only set a value in memory. Debts can make it
+     * block entity. It is called with every change, so it must only set a value in memory, and mark that as changed. Debts can make it
      * longer than an NBT string, so use {@link BinaryInventory} there.
      */
     void keep(String stamp);
 
     /**
      * Returns a future that completes, on any thread, once the items and the stamp as they are now are on disk. Have
-     * the engine save now if it can, and otherwise wait for its next save.
+     * the engine save now if it can, and otherwise wait for its next save of this inventory. The future must fail if that
+     * save does. A session calls it only when it begins or is closed, unless it is to {@link SessionBuilder#saveAlone}.
      */
     CompletableFuture<?> save();
 }

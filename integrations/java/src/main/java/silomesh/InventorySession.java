@@ -23,6 +23,7 @@ import silomesh.UnansweredInsertions.Place;
  * lacks are undone.
  *
  * <pre>{@code
+ * mesh.autosave(engine::saveAll); // at the start, and for each autosave
  * InventorySession session = InventorySession.open(mesh, Scope.player(id), storedStamp, inventory);
  * session.storage("vault").insert(Item.of("diamond"), 64); // once session.isReady()
  * session.close(); // at logout, before the engine's last save
@@ -102,6 +103,7 @@ public final class InventorySession implements AutoCloseable {
      * player can play at once, and moves are possible when it is {@linkplain #ready() ready}.
      *
      * @param stamp the one that was loaded with the items, or null if the save has none
+     * @throws IllegalStateException if the game has reported no {@linkplain SiloMeshClient#autosave autosave}
      */
     public static InventorySession open(SiloMeshClient client, Scope scope, String stamp, Inventory inventory) {
         return builder(client, scope).open(stamp, inventory);
@@ -144,10 +146,13 @@ public final class InventorySession implements AutoCloseable {
         thread.moveTo(Objects.requireNonNull(executor));
     }
 
-    /** Saves now, and completes once the node knows of that. */
+    /**
+     * Completes once the moves so far are saved, and the node knows of that. A session with a {@link SaveStore} or with
+     * {@link SessionBuilder#saveAlone} saves now, and any other waits for the next {@linkplain SiloMeshClient#autosave autosave}.
+     */
     public CompletableFuture<Void> save() {
         return guard.run(() -> isReady() && !account.isMoving()
-                ? saver.save().thenApply(confirmed -> null)
+                ? saver.saveSoon().thenApply(confirmed -> null)
                 : CompletableFuture.failedFuture(refusal()));
     }
 
@@ -198,7 +203,7 @@ public final class InventorySession implements AutoCloseable {
     /**
      * Ends the session of an inventory that is gone for good, such as a chest that was broken, so that the node keeps
      * nothing for its scope. Call it in place of {@link #close}. The inventory's items are not touched again. The moves
-     * in flight end first, and then {@link Inventory#save} has to complete once the world without the chest is on disk.
+     * in flight end first, and the next {@linkplain SiloMeshClient#autosave autosave} then has the world without the chest.
      * An {@linkplain SessionTransfer#offer offer} that has yet to extract its items moves none.
      *
      * @param drop gets the {@linkplain #debts() debts} before that save, with the results of those moves, to drop them
@@ -220,7 +225,7 @@ public final class InventorySession implements AutoCloseable {
             drop.accept(account.debts());
             account.debts().forEach((item, amount) -> account.owe(item, -amount));
             keep(true);
-            CompletableFuture<?> saved = saver.save();
+            CompletableFuture<?> saved = saver.saveRemoval();
             end(null, () -> CompletableFuture.completedFuture(null));
             return saved.thenApply(confirmed -> null);
         });
@@ -576,12 +581,13 @@ public final class InventorySession implements AutoCloseable {
         carried = Json.strings(result.getOrDefault("carried", List.of()));
         wasTakenOver = result.containsKey("takenOver") || saver.hasOustedGame();
         keep();
-        CompletableFuture<?> saved = settleAndSave();
+        boolean isReady = Boolean.TRUE.equals(result.get("ready"));
+        CompletableFuture<?> saved = settleAnd(isReady ? saver::saveSoon : saver::save);
         if (result.containsKey("outdated")) {
             saver.report(new Reconciliation(null, Reconciliation.Outcome.OUTDATED, Map.of(), Map.of()));
         }
         carried.forEach(each -> reconcile(each, false));
-        if (Boolean.TRUE.equals(result.get("ready"))) {
+        if (isReady) {
             becomeReady();
         } else {
             context.endIfFailed(saved.thenRun(this::becomeReady));
@@ -608,7 +614,7 @@ public final class InventorySession implements AutoCloseable {
             carried = carried.stream().filter(other -> !other.equals(carriedMark)).toList();
             keep();
             saver.reconciled(reconciliation);
-            settleAndSave();
+            settleAnd(saver::saveSoon);
         });
     }
 
@@ -618,9 +624,9 @@ public final class InventorySession implements AutoCloseable {
     }
 
     /** A listener of the inventory may end the session and discard the player, whose remains must not be saved. */
-    private CompletableFuture<?> settleAndSave() {
+    private CompletableFuture<?> settleAnd(Supplier<CompletableFuture<?>> save) {
         settle();
-        return hasEnded() ? CompletableFuture.failedFuture(closedError()) : saver.save();
+        return hasEnded() ? CompletableFuture.failedFuture(closedError()) : save.get();
     }
 
     private void keep() {

@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 
 /** Decides when and how a session's save is written, and tells the node afterwards. It runs on the session's thread. */
 abstract class Saver {
@@ -21,7 +22,7 @@ abstract class Saver {
 
     final SessionContext session;
     /** The stamp that matches the inventory, or null until the node has opened the session. */
-    Stamp kept;
+    volatile Stamp kept;
     int savesInFlight;
     /** The result of the latest {@link #save}. */
     CompletableFuture<?> latestSave = CompletableFuture.completedFuture(null);
@@ -115,11 +116,29 @@ abstract class Saver {
 
     /** Saves, and then tells the node that the moves so far need never be undone. */
     final CompletableFuture<?> save() {
-        Stamp stamp = kept;
-        List<Map<String, Object>> contained = List.copyOf(unsaved);
+        return save(kept, this::write);
+    }
+
+    /** Like {@link #save()}, but a save that would be better off with others may wait for them. */
+    CompletableFuture<?> saveSoon() {
+        return save();
+    }
+
+    /** Like {@link #saveSoon}, for the last stamp of an inventory that is gone. The session ends meanwhile. */
+    CompletableFuture<?> saveRemoval() {
+        return save();
+    }
+
+    /** The node knows that a save with this stamp is stored. */
+    void confirmed(Stamp stamp) {}
+
+    /** Confirms a stamp once a write that contains it has completed. */
+    final CompletableFuture<?> save(Stamp stamp, Supplier<CompletableFuture<?>> write) {
+        List<Map<String, Object>> contained =
+                unsaved.stream().filter(each -> !stamp.carried().contains(each.get("mark"))).toList();
         savesInFlight++;
         CompletableFuture<?> saving = CompletableFuture.completedFuture(stamp)
-                .thenCompose(same -> write().thenApply(done -> same))
+                .thenCompose(same -> write.get().thenApply(done -> same))
                 .whenCompleteAsync((done, failure) -> {
                     savesInFlight--;
                     if (failure == null) {
@@ -254,6 +273,7 @@ abstract class Saver {
                 "session", stamp.mark(),
                 "position", stamp.position(),
                 "closed", stamp.isClosed(),
-                "settled", settled.isEmpty() ? null : settled));
+                "settled", settled.isEmpty() ? null : settled))
+                .thenRun(() -> confirmed(stamp));
     }
 }

@@ -21,6 +21,7 @@ public final class SessionBuilder {
     record Options(
             Executor executor,
             boolean accepts,
+            boolean savesAlone,
             Duration takeOverAfter,
             Duration takeOverSilentAfter,
             Duration autosaveEvery,
@@ -32,6 +33,7 @@ public final class SessionBuilder {
     private final Scope scope;
     private Executor executor;
     private boolean accepts;
+    private boolean savesAlone;
     private boolean allowsTakeOver = true;
     private Duration takeOverAfter;
     private Duration takeOverSilentAfter;
@@ -81,6 +83,16 @@ public final class SessionBuilder {
         allowsTakeOver = false;
         takeOverAfter = null;
         takeOverSilentAfter = null;
+        return this;
+    }
+
+    /**
+     * Calls {@link Inventory#save} after every move, so that others get the session's insertions without waiting for an
+     * {@linkplain SiloMeshClient#autosave autosave}. This save is then newer than the rest of the world, so a crash doubles or
+     * loses what has gone between the inventory and plain chests or other players since the last autosave.
+     */
+    public SessionBuilder saveAlone() {
+        savesAlone = true;
         return this;
     }
 
@@ -141,6 +153,9 @@ public final class SessionBuilder {
         if (takeOverAfter != null || autosaveEvery != null) {
             throw new IllegalStateException("takeOverAfter and autosaveEvery need a SaveStore; use load, not open");
         }
+        if (!savesAlone) {
+            client.autosaves().requireReported();
+        }
         return begin(inventory, context -> new EngineSaver(context, inventory, stamp));
     }
 
@@ -175,7 +190,7 @@ public final class SessionBuilder {
         if (takeOverSilentAfter != null && (takeOverAfter == null || takeOverSilentAfter.compareTo(takeOverAfter) < 0)) {
             throw new IllegalStateException("takeOverSilentAfter needs takeOverAfter, and must not be shorter than that");
         }
-        Options options = new Options(executor, accepts, takeOverAfter, takeOverSilentAfter, autosaveEvery,
+        Options options = new Options(executor, accepts, savesAlone, takeOverAfter, takeOverSilentAfter, autosaveEvery,
                 isGameThread, onReconciled, onSaveFailed);
         return new InventorySession(client, scope, options, Objects.requireNonNull(inventory), saver).begin();
     }

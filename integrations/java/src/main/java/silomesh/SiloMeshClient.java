@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
@@ -73,6 +75,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private final Map<Scope, InventorySession> sessions = new ConcurrentHashMap<>();
     private final StoreThreads storeThreads = new StoreThreads();
     private final LastSaves lastSaves = new LastSaves();
+    private final Autosaves autosaves = new Autosaves();
     private final Custody custody = new Custody();
     private final FailedScopes failedScopes = new FailedScopes();
     /** The few calls of sessions whose use on a wrong thread has been logged. */
@@ -171,7 +174,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
 
     /**
      * Sends the waiting calls, and then ends every call, session, lock and thread. It blocks for the timeout and about
-     * two more seconds at most. Call it on the game's thread, where it also runs the outstanding callbacks, even if the
+     * three more seconds at most. Call it on the game's thread, where it also runs the outstanding callbacks, even if the
      * executor no longer accepts any. Elsewhere it runs them only in that case.
      *
      * @param timeout how long to wait for the node's answers, and then again for last saves in a {@link SaveStore}
@@ -225,6 +228,24 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         if (isFirst) {
             startReconciler();
         }
+    }
+
+    /**
+     * Reports an autosave, in which the engine writes all loaded players and chunks. Nobody else can take what a session has
+     * inserted until such a save has it. Call this once at the start, before any session is opened, then for each autosave,
+     * and a last time before {@link #close}. It may be called on any thread.
+     *
+     * <pre>{@code
+     * mesh.autosave(() -> engine.saveAll().thenApply(done -> Set.of()));
+     * }</pre>
+     *
+     * @param write is called at once, and begins the autosave unless the engine is about to. Its result completes when
+     *     everything is on disk, with the scopes that the engine has failed to write, or fails if it cannot tell which. Those
+     *     sessions refuse moves with {@code SAVE_OVERDUE} until they are saved.
+     * @return completes when the node has been told, and fails if the autosave has
+     */
+    public CompletableFuture<Void> autosave(Supplier<? extends CompletionStage<? extends Collection<Scope>>> write) {
+        return autosaves.report(Objects.requireNonNull(write)).whenCompleteAsync((done, failure) -> {}, game);
     }
 
     /** Sends the calls so far as one request. Call it at the end of each tick; otherwise calls go out after 50 ms. */
@@ -447,6 +468,10 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         return storeThreads;
     }
 
+    Autosaves autosaves() {
+        return autosaves;
+    }
+
     Custody custody() {
         return custody;
     }
@@ -633,6 +658,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     /** One disconnection. Creating it refuses further calls, and it leaves a later connection alone. */
     private final class Closing {
         private final List<Lane> lanes;
+        private final Attendant attendant;
         private final List<Thread> threads;
         private final List<InventorySession> open = List.copyOf(sessions.values());
         private final List<StorageView> shown = views.all();
@@ -640,6 +666,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         Closing() {
             synchronized (SiloMeshClient.this) {
                 threads = workers.running();
+                attendant = attendant();
                 lanes = endLanes();
                 closings++;
                 subscriptions.forEach(Subscription::close);
@@ -662,6 +689,9 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
             runCallbacks.run();
             lastSaves.await(snapshots, timeout);
             runCallbacks.run();
+            if (attendant != null) {
+                attendant.reportLastSaves();
+            }
             List<String> unknown = new ArrayList<>();
             List<String> unsent = new ArrayList<>();
             for (Lane lane : lanes) {

@@ -39,6 +39,7 @@ final class HostTest extends NodeFixture {
             }
             GAME.execute(task);
         });
+        autosave(mesh);
         Pocket pocket = new Pocket(Map.of(COAL.text(), 65L));
         InventorySession session = InventorySession.open(mesh, Scope.player("refusing"), null, pocket);
         await(session.ready());

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -53,11 +54,17 @@ abstract class NodeFixture {
     void connectClient() throws Exception {
         mesh = new SiloMeshClient(url, tokenFile, "test", GAME);
         await(mesh.connect(new ServerIdentity("a", "test", "localhost", 25565)));
+        autosave(mesh);
     }
 
     @AfterEach
     void closeClient() {
         mesh.close();
+    }
+
+    /** Reports an autosave that is on disk at once, except for these scopes. */
+    static CompletableFuture<Void> autosave(SiloMeshClient client, Scope... missed) {
+        return client.autosave(() -> CompletableFuture.completedFuture(List.of(missed)));
     }
 
     /** Starts or stops a second server, or describes the saves; see scripts/java-test-node.ts. */

@@ -11,6 +11,8 @@ final class Pocket implements Inventory {
     long size = Long.MAX_VALUE;
     boolean throwsAfterInsert;
     boolean refusesStamps;
+    /** How often a session has asked for a save. */
+    int saves;
     Runnable afterInsert = () -> {};
     CompletableFuture<?> nextSave = CompletableFuture.completedFuture(null);
 
@@ -62,6 +64,7 @@ final class Pocket implements Inventory {
 
     @Override
     public CompletableFuture<?> save() {
+        saves++;
         return nextSave;
     }
 }

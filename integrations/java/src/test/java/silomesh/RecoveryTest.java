@@ -164,6 +164,7 @@ final class RecoveryTest extends NodeFixture {
     void aDepartureClosesAllSessionsAfterTheirMovesInFlight(@TempDir Path directory) throws Exception {
         try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
             await(other.connect());
+            autosave(other);
             Pocket pocket = new Pocket(Map.of());
             InventorySession chest = InventorySession.open(other, Scope.world(id), null, pocket);
             InventorySession player = logIn(other, rows, new Purse());

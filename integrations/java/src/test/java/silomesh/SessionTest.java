@@ -23,19 +23,20 @@ final class SessionTest extends NodeFixture {
         Pocket pocket = new Pocket(Map.of(GOLD_KEY, 64L));
         SessionStorage vault = open("tick", pocket).storage("tick");
         await(vault.insert(GOLD, 30));
+        await(autosave(mesh));
         CompletableFuture<Long> inFlight = vault.insert(GOLD, 100);
         Pocket loaded = pocket.saved();
         assertEquals(34L, await(inFlight), "an insertion moves what there is");
-        await(mesh.storage("tick").take(GOLD, 40));
+        assertEquals(30L, await(mesh.storage("tick").take(GOLD, 40)), "others get only what is saved");
         InventorySession second = open("tick", loaded);
-        assertEquals(List.of(24L, 0L), both("tick", loaded), "a move in flight is undone or corrected");
+        assertEquals(List.of(34L, 0L), both("tick", loaded), "a move in flight is undone");
         assertEquals("SCOPE_CLOSED", codeOf(vault.take(GOLD, 1)), "the earlier session has ended");
 
         inFlight = second.storage("tick").insert(GOLD, 4);
         second.close();
         Pocket again = loaded.saved();
         InventorySession third = open("tick", again);
-        assertEquals(List.of("SCOPE_CLOSED", List.of(24L, 0L)), List.of(codeOf(inFlight), both("tick", again)),
+        assertEquals(List.of("SCOPE_CLOSED", List.of(34L, 0L)), List.of(codeOf(inFlight), both("tick", again)),
                 "a quick logout and login");
         third.close();
         assertEquals(List.of(false, true), List.of(loaded.stamp.contains("closed"), again.stamp.contains("closed")),
@@ -91,14 +92,15 @@ final class SessionTest extends NodeFixture {
         await(session.ready());
         Pocket older = chest.saved();
         CompletableFuture<Long> inFlight = session.storage("broken").take(GOLD, 5);
-        chest.nextSave = new CompletableFuture<>();
         CompletableFuture<Map<Item, Long>> dropped = new CompletableFuture<>();
         CompletableFuture<Void> released = session.release(dropped::complete);
         assertEquals(List.of("SCOPE_CLOSED", Map.of(GOLD, 5L), 5L, List.of(0L, 4L), false),
                 List.of(codeOf(session.storage("broken").take(GOLD, 1)), await(dropped),
                         await(inFlight), both("broken", chest), released.isDone()),
                 "a broken chest drops what was in flight, and moves nothing more");
-        chest.nextSave.complete(null);
+        await(autosave(mesh, scope));
+        assertEquals(List.of(false, 1), List.of(released.isDone(), chest.saves), "it waits for an autosave, and asks for none");
+        autosave(mesh);
         await(released);
         assertEquals("SAVE_UNVERIFIABLE", codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()),
                 "and after the save the node has released it");

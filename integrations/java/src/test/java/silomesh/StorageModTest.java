@@ -176,7 +176,10 @@ final class StorageModTest extends NodeFixture {
         await(mesh.storage(world).setCapacity(Capacity.UNLIMITED));
         CompletableFuture<Long> late = session.transfer(input).offer(Map.of(GEM, 10L));
         long dropped = chest.count(GEM);
-        await(session.release(debts -> assertEquals(Map.of(), debts)));
+        CompletableFuture<Void> released = session.release(debts -> assertEquals(Map.of(), debts));
+        await(session.ended());
+        autosave(mesh);
+        await(released);
         assertEquals(0, await(late));
         assertEquals(64, dropped + await(mesh.storage(world).quantity(GEM)));
     }
