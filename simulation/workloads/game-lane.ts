@@ -10,6 +10,7 @@ import { hasCode } from './counters.js'
 import { REPEATED_AFTER } from './travelling-player.js'
 
 const MOST_PAUSE_MS = 40
+const DEFER_AFTER_MS = 20
 const LOST_SHARE = 0.1
 const ATTENDING_SHARE = 0.2
 
@@ -99,11 +100,14 @@ export class GameLane {
         if (this.unanswered.length === 0) this.unanswered = this.waiting.splice(0)
         const { sequence, unanswered: calls } = this
         const operations = calls.map(({ operation }) => operation)
-        const results = calls.length > 0 && (await send({ ...holder, sequence, operations }))
+        const results =
+          calls.length > 0 && (await send({ ...holder, sequence, deferAfterMs: DEFER_AFTER_MS, operations }))
         if (!results) continue
         this.sequence = sequence + 1
         this.unanswered = []
-        for (const [index, { receive }] of calls.entries()) receive(results[index]!)
+        const isDeferred = (index: number) => 'deferred' in (results[index] as unknown as object)
+        this.waiting.unshift(...calls.filter((_, index) => isDeferred(index)))
+        for (const [index, { receive }] of calls.entries()) if (!isDeferred(index)) receive(results[index]!)
       }
     }
   }

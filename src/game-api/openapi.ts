@@ -35,10 +35,16 @@ export function gameOpenApi(): object {
   })
   const schemas = {
     Request: { ...request, properties: { ...request.properties, operations: list('') } },
+    Deferred: {
+      type: 'object',
+      description: 'The operation has had no effect. Send it again, unchanged and ahead of newer ones.',
+      properties: { deferred: { const: true } },
+      required: ['deferred'],
+    },
     Answer: {
       type: 'object',
       properties: {
-        results: list('.result', 'Failure'),
+        results: list('.result', 'Failure', 'Deferred'),
         reached: {
           type: 'boolean',
           description: 'Whether the writes reached the level of the request in time.',

@@ -14,9 +14,19 @@ import { DiskStalledError } from '../durable/health/disk-watch.js'
 import type { JournalledRequest } from '../durable/requests/journalled-request.js'
 import { MAX_REQUEST_OPERATIONS } from '../durable/requests/request-part.js'
 import type { Partition } from '../state/partition/partition.js'
+import { callerOf, DEFERRED, DeferredWaits } from './deferred-waits.js'
 import { EarlyLoans } from './early-loans.js'
-import { check, clientName, instanceId, integer, level, timeoutMs } from './fields.js'
-import type { Operation, Services } from './operation.js'
+import {
+  check,
+  clientName,
+  described,
+  instanceId,
+  integer,
+  level,
+  MAX_GAME_WAIT_MS,
+  timeoutMs,
+} from './fields.js'
+import type { Changes, Operation, Services } from './operation.js'
 import { inSession } from './operations/saves.js'
 import { OPERATIONS } from './operations.js'
 import { fencedInstance, problemOf, Refusal } from './problem.js'
@@ -31,6 +41,12 @@ export const requestSchema = v.strictObject({
   operations: v.array(v.unknown()),
   level: v.exactOptional(level),
   timeoutMs,
+  deferAfterMs: v.exactOptional(
+    described(
+      integer(0, MAX_GAME_WAIT_MS),
+      'How long waits for rights may hold up a numbered request. An operation that still waits then is deferred.',
+    ),
+  ),
 })
 
 type GameRequest = v.InferOutput<typeof requestSchema>
@@ -44,7 +60,11 @@ export class RequestRunner {
 
   private readonly earlyLoans = { count: 0 }
 
-  constructor(private readonly services: Services) {}
+  private readonly deferredWaits: DeferredWaits
+
+  constructor(private readonly services: Services) {
+    this.deferredWaits = new DeferredWaits(services)
+  }
 
   /** The number of a client's last request, or 0. It waits for a request that is still in progress. */
   lastSequence(client: string): Promise<number> {
@@ -87,7 +107,7 @@ export class RequestRunner {
       )
     const loans = new EarlyLoans(this.services, operations, this.earlyLoans)
     if (client === undefined && sequence === undefined)
-      return new Attempt(this.services, request, loans).run()
+      return new Attempt(this.services, request, loans, this.deferredWaits).run()
     if (client === undefined || sequence === undefined)
       throw new InvalidArgumentError('client and sequence: give both, or neither if the request only reads')
     const { disk } = this.services.core
@@ -102,7 +122,8 @@ export class RequestRunner {
         throw new Refusal('SEQUENCE_GAP', `this server does not know request ${sequence - 1}; ${next}`)
       if (sequence < last || (sequence === last && digest !== id.digest))
         throw new Refusal('SEQUENCE_REUSED', `number ${sequence} was used for another request; ${next}`)
-      return new Attempt(this.services, request, loans, requests.open(id), sequence === last).run()
+      const journal = requests.open(id)
+      return new Attempt(this.services, request, loans, this.deferredWaits, journal, sequence === last).run()
     })
     return disk.unlessStuck(answering)
   }
@@ -136,11 +157,16 @@ class Attempt {
   private answerLength = 0
   /** The timeouts of a request's borrowing run together, so that a split stalls a client once and not for each take. */
   private borrowedMs = 0
+  /** The callers that have a deferred operation in this request, behind which their others wait. */
+  private readonly deferredCallers = new Set<string | undefined>()
+  /** The callers whose deferred wait has timed out. Their timeouts run together too, so their later operations do not wait. */
+  private readonly timedOutCallers = new Set<string | undefined>()
 
   constructor(
     private readonly services: Services,
     private readonly request: GameRequest,
     private readonly earlyLoans: EarlyLoans,
+    private readonly deferredWaits: DeferredWaits,
     /** Undefined for a request without an id, which may not write. */
     private readonly journal?: JournalledRequest,
     private readonly isRepeat = false,
@@ -160,6 +186,7 @@ class Attempt {
     for (const [index, entry] of this.request.operations.entries()) {
       const step = this.journal?.outcomeOf(index) ?? this.step(index, entry)
       const outcome = typeof step === 'string' ? step : await step
+      if (outcome === DEFERRED) this.deferredCallers.add(callerOf(entry))
       outcomes.push(outcome)
       this.answerLength += outcome.length
     }
@@ -167,6 +194,7 @@ class Attempt {
   }
 
   private step(index: number, entry: unknown): string | Promise<string> {
+    if (this.deferredCallers.size > 0 && this.deferredCallers.has(callerOf(entry))) return this.defer(index)
     const name = (entry as { readonly op?: unknown } | null)?.op
     const operation = OPERATIONS.get(name as string)
     // A refusal is an outcome too. A later version that resumes this request might otherwise accept the operation.
@@ -228,6 +256,8 @@ class Attempt {
     const { acceptsFewer = false, storage, taker, timeoutMs = 0, writes } = changes
     // A trade may only insert, and an optimistic withdrawal needs no rights.
     if (writes.length === 0) return this.write(index, operation, input, journal)
+    if (this.request.deferAfterMs !== undefined)
+      return this.borrowOrDefer(index, changes, () => this.write(index, operation, input, journal))
     const { clock } = this.services.core.environment
     const startedMs = clock.monotonicMs()
     const leftMs = Math.max(0, timeoutMs - this.borrowedMs)
@@ -239,6 +269,35 @@ class Attempt {
       this.write(index, operation, input, journal)
     })
     return journal.outcomeOf(index)!
+  }
+
+  private async borrowOrDefer(index: number, changes: Changes, write: () => string): Promise<string> {
+    const { client, deferAfterMs = 0, operations } = this.request
+    const key = `${client} ${JSON.stringify(operations[index])}`
+    if (this.deferredWaits.isWaiting(key)) return this.defer(index)
+    const { clock } = this.services.core.environment
+    const startedMs = clock.monotonicMs()
+    const caller = callerOf(operations[index])
+    const mayWait = (changes.timeoutMs ?? 0) > 0 && !this.timedOutCallers.has(caller)
+    if (mayWait) this.earlyLoans.before(index, changes, 0)
+    const limits = {
+      timeoutMs: mayWait && !this.earlyLoans.isServed(index, changes) ? changes.timeoutMs! : 0,
+      holdUpMs: Math.max(0, deferAfterMs - this.borrowedMs),
+    }
+    const end = await this.deferredWaits.borrow(key, changes, limits, () => {
+      this.earlyLoans.borrowed(index)
+      write()
+    })
+    this.borrowedMs += clock.monotonicMs() - startedMs
+    if (end === 'timed-out') this.timedOutCallers.add(caller)
+    return end === 'deferred' ? this.defer(index) : this.journal!.outcomeOf(index)!
+  }
+
+  /** The outcome is recorded, or a repeat could run the operation after those that have overtaken it. */
+  private defer(index: number): string {
+    this.earlyLoans.outdatePlan()
+    this.journal!.record(index, DEFERRED)
+    return DEFERRED
   }
 
   /** A mark whose outcome is lost in a crash is harmless: no later write has survived, and the repeat makes a new one. */

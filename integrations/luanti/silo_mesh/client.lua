@@ -7,6 +7,8 @@ local MOST_OPERATIONS = 1024
 local MOST_BYTES = 2 * 1024 * 1024
 local TIMEOUT_S = 60
 local RETRY_S = 0.5
+-- A take that has to wait longer is deferred, so that it holds up no other map node.
+local DEFER_AFTER_MS = 20
 
 local queue = {}
 local token = read_token()
@@ -60,8 +62,15 @@ end
 
 local function finish(calls, results, failure)
 	is_sending = false
+	local deferred = 0
 	for index, call in ipairs(calls) do
-		call.callback(results and results[index] or { error = failure })
+		local result = results and results[index] or { error = failure }
+		if result.deferred then
+			deferred = deferred + 1
+			table.insert(queue, deferred, call)
+		else
+			call.callback(result)
+		end
 	end
 end
 
@@ -84,8 +93,8 @@ local function send(calls, operations, may_have_arrived)
 	if not sequence then
 		return greet(function() send(calls, operations, false) end)
 	end
-	local body = ('{"client":"%s","instance":"%s","sequence":%.0f,"operations":[%s]}')
-		:format(mod.name, instance, sequence + 1, operations)
+	local body = ('{"client":"%s","instance":"%s","sequence":%.0f,"deferAfterMs":%d,"operations":[%s]}')
+		:format(mod.name, instance, sequence + 1, DEFER_AFTER_MS, operations)
 	fetch("/v1/operations", body, function(answer, refusal)
 		if answer then
 			sequence = sequence + 1

@@ -120,8 +120,10 @@ export function buildJoining(core: NodeCore): Joining {
 
 export function updateReachable(core: NodeCore): void {
   const { gossip, view } = core
-  const has = (replica: ReplicaId) =>
-    view.isCurrent(replica) && gossip.linkTo(serverOfReplica(replica)) !== undefined
+  // The link to a frozen server stays open long after its heartbeats have stopped.
+  const answers = (server: string) =>
+    gossip.linkTo(server) !== undefined && !gossip.membership.isSilent(server)
+  const has = (replica: ReplicaId) => view.isCurrent(replica) && answers(serverOfReplica(replica))
   core.settlements.setReachable({ has })
   core.keepers.membersChanged()
   core.lineSender?.membersChanged()

@@ -150,6 +150,12 @@ export class Membership {
     return isHeard(this.status(server))
   }
 
+  /** Whether the server was declared dead, and has not linked again since. */
+  isSilent(server: string): boolean {
+    const record = this.records.get(server)
+    return record?.status === 'dead' && !record.isLinkedAgain
+  }
+
   /** Whether the server was declared dead within the last `withinMs` for its silence alone, with no sign that its process has ended. */
   hasJustFallenSilent(server: string, withinMs: number, nowMs: number): boolean {
     const record = this.records.get(server)

@@ -14,7 +14,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import silomesh.SessionPhase.Step;
-import silomesh.UnansweredInsertions.Place;
 
 /**
  * A player or a chest that is loaded on this server. It moves items between an {@link Inventory} and storages, and
@@ -423,7 +422,7 @@ public final class InventorySession implements AutoCloseable {
         }
         operation.put("session", mark);
         operation.putIfAbsent("by", scope.actor());
-        Move<T> move = new Move<>(operation, offered, expected, read);
+        Move<T> move = new Move<>(offered, expected, read);
         account.expect(expected, 1);
         inFlight++;
         client.enqueue(Json.write(operation), thread, move);
@@ -431,8 +430,6 @@ public final class InventorySession implements AutoCloseable {
     }
 
     private final class Move<T> implements Lane.Receiver {
-        private final List<Place> withheld;
-        private final List<Place> awaited;
         private final Map<Item, Long> offered;
         private final Map<Item, Long> expected;
         private final Function<Map<String, Object>, Moved<T>> read;
@@ -441,29 +438,10 @@ public final class InventorySession implements AutoCloseable {
         /** The number of its booking. */
         private long booking = Long.MAX_VALUE;
 
-        Move(
-                Map<String, Object> operation,
-                Map<Item, Long> offered,
-                Map<Item, Long> expected,
-                Function<Map<String, Object>, Moved<T>> read) {
-            String storage = (String) operation.get("storage");
-            // A trade may insert into another storage than its own.
-            String target = operation.containsKey("steps") ? null : storage;
-            this.withheld = saver.ownsSave() ? Place.of(target, offered.keySet()) : List.of();
-            this.awaited = Place.of(storage, expected.keySet());
+        Move(Map<Item, Long> offered, Map<Item, Long> expected, Function<Map<String, Object>, Moved<T>> read) {
             this.expected = expected;
             this.offered = offered;
             this.read = read;
-        }
-
-        @Override
-        public List<Place> withheld() {
-            return withheld;
-        }
-
-        @Override
-        public List<Place> awaited() {
-            return awaited;
         }
 
         @Override

@@ -17,7 +17,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * An ordered queue of calls under one client name. Its thread sends one request at a time, and repeats that request
- * with the same number and bytes until the node answers, so every call takes effect once.
+ * with the same number and bytes until the node answers, so every call takes effect once. The node defers a take that
+ * has to wait, with the later calls of the same player, and those go to the front of the next request.
  */
 final class Lane {
     /** The node's limits on a request. */
@@ -29,7 +30,10 @@ final class Lane {
     private static final int MOST_WAITING = 65_536;
     /** How long calls wait for a flush that the game does not make. */
     private static final long LINGER_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-    private static final String RECONCILE = "{\"op\":\"checkpoints.reconcile\"";
+    /** How long takes may hold up a request, which is enough for a loan within one data centre. */
+    private static final long DEFER_AFTER_MS = 20;
+    /** How long a deferred call waits for the game's next flush. */
+    private static final long ASK_AGAIN_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final long UNKNOWN = -1;
 
     /** Gets the outcome of a call on the game's thread: its result, or else its failure. */
@@ -38,16 +42,6 @@ final class Lane {
         default void book(Map<String, Object> result, SiloMeshException failure) {}
 
         void complete(Map<String, Object> result, SiloMeshException failure);
-
-        /** Where the call inserts items that others get only after a save. */
-        default List<UnansweredInsertions.Place> withheld() {
-            return List.of();
-        }
-
-        /** Which items the call takes, or null if that is not known. */
-        default List<UnansweredInsertions.Place> awaited() {
-            return null;
-        }
     }
 
     /** Without a session, the outcome goes to the client's executor. */
@@ -64,8 +58,8 @@ final class Lane {
     private int flushed;
     private long lingerEndNanos;
     private boolean isEnding;
-    /** Completes when the newest call has. */
-    private CompletableFuture<Void> newest = CompletableFuture.completedFuture(null);
+    /** Completes when all calls so far have. */
+    private CompletableFuture<Void> all = CompletableFuture.completedFuture(null);
     private CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
     private volatile boolean isFenced;
     private volatile CloseReport givenUp = new CloseReport(List.of(), List.of());
@@ -97,8 +91,9 @@ final class Lane {
             lingerEndNanos = System.nanoTime() + LINGER_NANOS;
             notifyAll();
         }
-        newest = new CompletableFuture<>();
-        waiting.add(new Call(operation, session, receiver, newest));
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        all = all.isDone() ? done : CompletableFuture.allOf(all, done);
+        waiting.add(new Call(operation, session, receiver, done));
         return null;
     }
 
@@ -110,7 +105,7 @@ final class Lane {
     /** Flushes, and returns a future that completes when all calls so far have ended in any way. */
     synchronized CompletableFuture<?> drained() {
         flush();
-        return newest.copy();
+        return all.copy();
     }
 
     /** Holds back further requests until the future completes. */
@@ -161,7 +156,7 @@ final class Lane {
 
     /** Waits for the calls of the next request. The list is empty once the lane has ended. */
     private synchronized List<Call> next() throws InterruptedException {
-        while (flushed == 0 && !isEnding) {
+        while (flushed == 0 && !(isEnding && waiting.isEmpty())) {
             long leftNanos = lingerEndNanos - System.nanoTime();
             if (waiting.isEmpty()) {
                 wait();
@@ -172,22 +167,15 @@ final class Lane {
             }
         }
         List<Call> calls = new ArrayList<>();
-        UnansweredInsertions insertions = new UnansweredInsertions();
         long characters = 0;
         while (flushed > 0 && calls.size() < MOST_OPERATIONS) {
             String operation = waiting.element().operation();
             characters += operation.length() + 1;
-            Receiver receiver = waiting.element().receiver();
-            if (characters > MOST_CHARACTERS && !calls.isEmpty() || insertions.mayHoldUp(operation, receiver)) {
+            if (characters > MOST_CHARACTERS && !calls.isEmpty()) {
                 break;
             }
-            insertions.add(receiver);
             calls.add(waiting.remove());
             flushed--;
-            // The node takes no write after a reconciliation in the same request.
-            if (operation.startsWith(RECONCILE)) {
-                break;
-            }
         }
         return calls;
     }
@@ -205,7 +193,7 @@ final class Lane {
                 Map<String, Object> answer = transport.post("/v1/operations", bodyOf(calls));
                 List<Map<String, Object>> results = Json.objects(answer.get("results")).subList(0, calls.size());
                 sequence++;
-                deliver(calls, results, null);
+                deliverOrDefer(calls, results);
                 return;
             } catch (IOException away) {
                 mayHaveArrived |= isPosting && !(away instanceof ConnectException);
@@ -232,6 +220,27 @@ final class Lane {
         }
     }
 
+    private void deliverOrDefer(List<Call> calls, List<Map<String, Object>> results) {
+        List<Call> answered = new ArrayList<>();
+        List<Call> deferred = new ArrayList<>();
+        for (int index = 0; index < calls.size(); index++) {
+            (results.get(index).containsKey("deferred") ? deferred : answered).add(calls.get(index));
+        }
+        deliver(answered, results.stream().filter(result -> !result.containsKey("deferred")).toList(), null);
+        if (!deferred.isEmpty()) {
+            sendAgain(deferred);
+        }
+    }
+
+    private synchronized void sendAgain(List<Call> deferred) {
+        for (int index = deferred.size() - 1; index >= 0; index--) {
+            waiting.addFirst(deferred.get(index));
+        }
+        // Calls that are due take the deferred ones along.
+        flushed += flushed > 0 ? deferred.size() : 0;
+        lingerEndNanos = System.nanoTime() + ASK_AGAIN_NANOS;
+    }
+
     private void warn(int failures, Exception cause) {
         if (failures == 3) {
             Workers.LOG.log(Level.WARNING, "{0} waits for its silo-mesh node: {1}", name, cause);
@@ -242,6 +251,7 @@ final class Lane {
         StringBuilder body = new StringBuilder(calls.size() * 160);
         body.append("{\"client\":").append(Json.write(name)).append(",\"sequence\":").append(sequence + 1);
         body.append(",\"instance\":").append(Json.write(instance));
+        body.append(",\"deferAfterMs\":").append(DEFER_AFTER_MS);
         String separator = ",\"operations\":[";
         for (Call call : calls) {
             body.append(separator).append(call.operation());

@@ -21,6 +21,9 @@ final class WithholdingTest extends NodeFixture {
     private final String id = UUID.randomUUID().toString();
     private final Map<Scope, FaultyStore> rows = new ConcurrentHashMap<>();
 
+    /** Writes wait for it. */
+    private volatile CompletableFuture<Void> writable = CompletableFuture.completedFuture(null);
+
     /** Its column holds at most 100 gems. */
     private final SaveStore store = new SaveStore() {
         @Override
@@ -30,12 +33,30 @@ final class WithholdingTest extends NodeFixture {
 
         @Override
         public boolean write(Scope scope, Save save, String replaces) throws Exception {
+            writable.get();
             if (save.state() != null && save.state().length > 0 && save.state()[0] > 100) {
                 throw new SQLException("value too long", "22001");
             }
             return rowOf(scope).write(scope, save, replaces);
         }
     };
+
+    @Test
+    void aWaitingTakeHoldsUpOnlyItsOwnCaller() throws Exception {
+        InventorySession ann = logIn("ann", new Purse());
+        InventorySession bob = logIn("bob", new Purse());
+        writable = new CompletableFuture<>();
+        await(ann.storage(id).insert(GEM, 10));
+        CompletableFuture<Map<String, Object>> taken =
+                mesh.call("take", Map.of("storage", id, "item", GEM, "amount", "4", "timeoutMs", 30_000));
+        CompletableFuture<Long> behind = mesh.storage(id).quantity(GEM);
+        CompletableFuture<Void> flushed = mesh.reached(ConsistencyLevel.LOCAL, Duration.ofMinutes(1));
+        assertEquals(1, await(bob.storage(id + "-own").insert(GEM, 1)));
+        assertEquals(List.of(false, false, false), List.of(taken.isDone(), behind.isDone(), flushed.isDone()));
+        writable.complete(null);
+        assertEquals(List.of("4", 6L), List.of(await(taken).get("amount"), await(behind)));
+        await(flushed);
+    }
 
     @Test
     void aTakeOfTheSameTickGetsAFreshInsertion() throws Exception {
