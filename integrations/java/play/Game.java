@@ -134,7 +134,7 @@ public final class Game {
                 online.put(player, new SharedChest(mesh, id, player));
             }
         }
-        // A session ends by itself if the previous server stays away for long.
+        // A session ends by itself if the outcome of a move is unknown.
         online.replaceAll((player, chest) -> chest.session.ended().isDone() ? reopen(player, chest) : chest);
     }
 

@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -74,6 +75,8 @@ public final class InventorySession implements AutoCloseable {
     private long keptBookings;
     private boolean isSettlingLater;
     private boolean isReleased;
+    /** The server that has failed to hand an engine's save over, until it does. */
+    private volatile String awaitedServer;
 
     InventorySession(
             SiloMeshClient client,
@@ -116,7 +119,10 @@ public final class InventorySession implements AutoCloseable {
         return builder(client, scope).accept().open(stamp, inventory);
     }
 
-    /** Completes when moves are possible. If it fails, the session has ended; open another to try again. */
+    /**
+     * Completes when moves are possible. If it fails, the session has ended; open another to try again. A session whose
+     * engine writes the save goes on trying for as long as the server that had it last is away; see {@link #whyNotReady}.
+     */
     public CompletableFuture<Void> ready() {
         return ready.copy();
     }
@@ -124,6 +130,17 @@ public final class InventorySession implements AutoCloseable {
     /** Whether moves are possible now. */
     public boolean isReady() {
         return phase.get() == SessionPhase.OPEN;
+    }
+
+    /** A sentence for the player while the session is being opened, which names the server that it waits for, if any. Any thread may ask. */
+    public Optional<String> whyNotReady() {
+        String server = awaitedServer;
+        if (!isOpening()) {
+            return Optional.empty();
+        }
+        return Optional.of(server == null
+                ? "This inventory is still being connected to the storages."
+                : "This inventory can use the storages again once server " + server + ", which had it last, is back.");
     }
 
     /** Whether this login took the save from a server or a game that was away. It is known once the session is ready. */
@@ -542,7 +559,19 @@ public final class InventorySession implements AutoCloseable {
         Map<String, Object> fields = loaded.openingOf(scope);
         fields.put("accept", options.accepts());
         fields.putAll(ofSaver);
-        context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result));
+        context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result), failure -> awaits(loaded, failure));
+    }
+
+    /** Nothing fences an engine's write, so taking such a save from a silent server could double items. */
+    private boolean awaits(Stamp loaded, Throwable failure) {
+        if (saver.ownsSave() || !SiloMeshException.hasCode(failure, "SAVE_OWNER_UNAVAILABLE")) {
+            return false;
+        }
+        if (awaitedServer == null) {
+            Workers.LOG.log(Level.WARNING, "the session of {0} keeps trying: {1}", scope, failure.getMessage());
+        }
+        awaitedServer = Stamp.serverOf(loaded.mark());
+        return true;
     }
 
     private void opened(Stamp loaded, Map<String, Object> result) {
@@ -560,7 +589,9 @@ public final class InventorySession implements AutoCloseable {
         wasTakenOver = result.containsKey("takenOver") || saver.hasOustedGame();
         keep();
         boolean isReady = Boolean.TRUE.equals(result.get("ready"));
-        CompletableFuture<?> saved = settleAnd(isReady ? saver::saveSoon : saver::save);
+        // A player who has waited has played since the load, so a save of that player alone would tear the autosave.
+        CompletableFuture<?> saved = settleAnd(isReady || awaitedServer != null ? saver::saveSoon : saver::save);
+        awaitedServer = null;
         if (result.containsKey("outdated")) {
             saver.report(new Reconciliation(null, Reconciliation.Outcome.OUTDATED, Map.of(), Map.of()));
         }
@@ -638,7 +669,7 @@ public final class InventorySession implements AutoCloseable {
 
     private SiloMeshException refusal() {
         return switch (phase.get()) {
-            case OPENING -> new SiloMeshException("CONFLICT", "the session is not ready", true, false);
+            case OPENING -> new SiloMeshException("CONFLICT", whyNotReady().orElse("the session is not ready"), true, false);
             case OPEN -> SiloMeshException.refused("CONFLICT", "an inventory must not move items itself");
             default -> closedError();
         };

@@ -2,8 +2,10 @@ package silomesh;
 
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * What the parts of an {@link InventorySession} share. {@code end} ends the session with a failure, and {@code close} does
@@ -18,6 +20,7 @@ record SessionContext(
         BooleanSupplier isIdle,
         Consumer<Throwable> end,
         Consumer<Throwable> close) {
+    private static final long AFTER_FAILURE_MS = 500;
 
     /** Runs a task on the session's thread after a delay, unless the session has ended by then. */
     void later(long delayMs, Runnable task) {
@@ -30,15 +33,30 @@ record SessionContext(
 
     /** Repeats a call while its answer is pending, and passes the result on unless the session has ended. */
     void poll(String name, Map<String, Object> fields, long everyMs, Consumer<Map<String, Object>> then) {
+        poll(name, fields, everyMs, then, failure -> false);
+    }
+
+    /** The same, but it also repeats the call after a failure that {@code isPassing} accepts. */
+    void poll(
+            String name,
+            Map<String, Object> fields,
+            long everyMs,
+            Consumer<Map<String, Object>> then,
+            Predicate<Throwable> isPassing) {
         if (!isLive.getAsBoolean()) {
             return;
         }
-        endIfFailed(thread.call(name, fields).thenAccept(result -> {
-            if (result.containsKey("pending")) {
-                later(everyMs, () -> poll(name, fields, everyMs, then));
+        Runnable again = () -> poll(name, fields, everyMs, then, isPassing);
+        endIfFailed(thread.call(name, fields).handle((result, failure) -> {
+            if (failure != null && !isPassing.test(failure)) {
+                throw new CompletionException(failure);
+            }
+            if (failure != null || result.containsKey("pending")) {
+                later(failure == null ? everyMs : AFTER_FAILURE_MS, again);
             } else if (isLive.getAsBoolean()) {
                 then.accept(result);
             }
+            return null;
         }));
         client.flush();
     }

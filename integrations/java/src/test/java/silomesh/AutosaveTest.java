@@ -6,13 +6,17 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The autosaves of an engine. Each case has scopes and a storage of its own, under one name. */
 final class AutosaveTest extends NodeFixture {
@@ -110,6 +114,34 @@ final class AutosaveTest extends NodeFixture {
         stopping.close(PATIENCE);
         assertFalse(stopping.isConnected());
         until(() -> await(mesh.storage("stop").tryWithdraw(GEM, 20)) == 20);
+    }
+
+    @Test
+    void aPlayerWhoseLastServerIsAwayWaitsForIt(@TempDir Path directory) throws Exception {
+        Pocket there = gems(64);
+        Pocket loaded;
+        try (SiloMeshClient other = new SiloMeshClient(URI.create(command("start " + directory)), tokenFile, "b", GAME)) {
+            await(other.connect());
+            autosave(other);
+            SessionStorage vault = open(other, Scope.player("away"), there).storage("away");
+            loaded = there.saved();
+            await(vault.insert(GEM, 10));
+            there.nextSave = new CompletableFuture<>();
+        }
+        command("stop");
+        InventorySession session = InventorySession.open(mesh, Scope.player("away"), loaded.stamp, loaded);
+        until(() -> session.whyNotReady().orElseThrow().contains("server b"));
+        Exception refusal = assertThrows(ExecutionException.class, () -> await(session.storage("away").insert(GEM, 1)));
+        assertEquals("CONFLICT: " + session.whyNotReady().orElseThrow(), refusal.getCause().getMessage());
+
+        command("start " + directory);
+        until(() -> {
+            autosave(mesh);
+            return session.isReady();
+        });
+        until(() -> await(mesh.storage("away").quantity(GEM)) == 0);
+        assertEquals(List.of(64L, 0, Optional.empty()), List.of(loaded.count(GEM), loaded.saves, session.whyNotReady()));
+        command("stop");
     }
 
     private static Pocket gems(long count) {
