@@ -725,3 +725,18 @@ t.test('a new server of a restored mesh loads no save until it has the Raft log'
   await mesh.start('c')
   t.match(await atB.load(saved), { error: { code: 'SAVE_UNVERIFIABLE' } })
 })
+
+t.test("an engine's game hears that its player has logged in on another server", async (t) => {
+  await using mesh = new TestMesh()
+  const { a, atA, atB } = await twoServers(mesh)
+  const holder = { client: 'game', instance: 'first' }
+  const { runner, send } = gameOf(mesh, a)
+  const recalled = async (report = {}) =>
+    (await send({ operations: [{ op: 'saves.attend', holder, ...report }] }))[0].recalled
+  await mesh.passUntil(runner.claim(holder.client, holder.instance))
+  const saved = await atA.logIn()
+  t.same(await recalled(), [])
+  await atB.load(saved)
+  t.same(await recalled(), [saved.mark])
+  t.same(await recalled({ ended: [saved.mark] }), [])
+})

@@ -251,7 +251,10 @@ export const saveOperations = {
       ),
     },
     output: {
-      recalled: described(v.array(v.string()), 'Close these sessions, or list them as ended.'),
+      recalled: described(
+        v.array(v.string()),
+        'Close these sessions, or list them as ended. One without claimed has ended already, because its save was opened elsewhere.',
+      ),
       listOpen: v.optional(
         described(
           v.literal(true),

@@ -23,7 +23,7 @@ import { isUndone, type ScopedOperation } from '../../durable/checkpoints/scoped
 import { Decisions } from '../../items/checkpoints/decisions.js'
 import { releaseIds, undoToMark } from '../../items/checkpoints/undo-to-mark.js'
 import { isUndecided } from '../../state/partition/provisional.js'
-import type { HandoverRequest } from '../core/handover.js'
+import type { Done, HandoverRequest } from '../core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from '../core/owner-rules.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { isClaimable, isFenced, isOfSession, type SaveMark } from '../core/save-mark.js'
@@ -196,7 +196,7 @@ export class SaveOwner {
   async undoWithoutFinalising(
     checkpoint: MarkFacts,
     position: number | undefined,
-  ): Promise<SaveCorrection[]> {
+  ): Promise<Pick<Done, 'corrections' | 'undone'>> {
     const { host, log } = this.parts
     const { scope } = checkpoint
     this.running.add(scope)
@@ -205,7 +205,11 @@ export class SaveOwner {
       const untilMs = host.environment.clock.monotonicMs() + UNDO_BORROW_MS
       await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
-      return netChanges(log.since(scope, { at })).map((change) => describeChange(this.parts, change))
+      const moves = log.since(scope, { at })
+      return {
+        corrections: netChanges(moves).map((change) => describeChange(this.parts, change)),
+        undone: pageOf(this.parts, undoneChanges(moves)),
+      }
     } finally {
       this.running.delete(scope)
     }
@@ -277,6 +281,7 @@ export class SaveOwner {
 
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
+    if (remote && asker !== serverId) this.parts.games.oust(scope)
     this.running.add(scope)
     const undoing = verdict === 'undo' ? this.undoSince(checkpoint, 0) : this.finalise(save, mark)
     undoing

@@ -96,10 +96,20 @@ export class RemoteGames {
     const { scope, text } = mark.checkpoint
     if (this.parts.log.remoteMark(scope)?.text !== text) return
     const before = this.sessionClients.get(scope)
+    if (before && before.client !== client && before.mark.checkpoint.text !== text) this.oust(scope)
     const hasEnded = ends || (before?.hasEnded === true && before.mark.checkpoint.text === text)
     const game = { client, instance: this.instanceOf(client), mark, heardMs: this.nowMs(), hasEnded }
     this.hasEngineSessions ||= !isClaimable(mark)
     remember(this.sessionClients, scope, game, MAX_SCOPES)
+  }
+
+  /** A login elsewhere is ending the scope's session. An engine is not asked first, so it learns of that afterwards. */
+  oust(scope: string): void {
+    const game = this.sessionClients.get(scope)
+    if (game?.instance === undefined || game.hasEnded || isClaimable(game.mark)) return
+    const holder = { client: game.client, instance: game.instance }
+    if (!this.isReplaced(holder) && !this.parts.log.isClosed(game.mark.checkpoint))
+      this.note(game.mark, holder, false)
   }
 
   clientOf(scope: string): SessionClient | undefined {
@@ -161,10 +171,14 @@ export class RemoteGames {
       { instance, failing, hasListed, untilMs: nowMs + REPORT_KEPT_MS },
       MAX_GAMES,
     )
-    for (const mark of open ?? []) this.noteActivity(mark, client)
+    for (const mark of open ?? []) {
+      this.noteActivity(mark, client)
+      if (!isClaimable(mark) && !this.isLive(mark)) this.note(mark, holder, false)
+    }
     for (const mark of ended) {
       this.noteActivity(mark, client, true)
       if (isClaimable(mark)) this.note(mark, holder, true)
+      else this.recalls.delete(mark.checkpoint.text)
     }
     const wanted: string[] = []
     for (const [key, recall] of this.recalls) {
@@ -201,6 +215,10 @@ export class RemoteGames {
    */
   private attends(game: SessionClient): boolean {
     return isClaimable(game.mark) || this.hasListed(game)
+  }
+
+  private isLive({ checkpoint }: SaveMark): boolean {
+    return this.parts.log.remoteMark(checkpoint.scope)?.text === checkpoint.text
   }
 
   private hasListed({ client, instance }: Pick<SessionClient, 'client' | 'instance'>): boolean {

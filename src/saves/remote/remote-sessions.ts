@@ -27,7 +27,13 @@ import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
 import type { Storage } from '../../items/storage/storage.js'
-import { correctionsOf, type FinishedHandover, type Holder, isOfOutdatedSave } from '../core/handover.js'
+import {
+  correctionsOf,
+  type Done,
+  type FinishedHandover,
+  type Holder,
+  isOfOutdatedSave,
+} from '../core/handover.js'
 import {
   chooseOpenAction,
   type OpenRequestFacts,
@@ -556,7 +562,10 @@ export class RemoteSessions {
       const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, pending).catch(
         ignoreUnverifiable,
       )
-      if (resumed) return resumed
+      if (resumed) {
+        const { corrections, undone } = resumed
+        return { ...resumed, outcomes: [{ state: 'reconciled', mark, corrections, undone }] }
+      }
     }
     return this.handOver(mark, carried, options, pending, untilMs)
   }
@@ -644,7 +653,7 @@ export class RemoteSessions {
     position: number | undefined,
     untilMs: number,
     pending: PendingOpen,
-  ): Promise<Loaded | undefined> {
+  ): Promise<(Loaded & Pick<Done, 'undone'>) | undefined> {
     const { log, runningTime } = this.parts
     log.require(facts)
     await awaitStartupCheck(this.parts, untilMs)
@@ -654,9 +663,9 @@ export class RemoteSessions {
     if (log.newestMark(facts.scope)?.text !== facts.text) await this.confirmWanted(facts.scope, pending)
     const isTaken = this.owner.isReconciling(facts.scope) || this.registry.isEmbedded(facts.scope)
     if (isTaken || log.requireKept(facts, runningTime.nowMs()).kind === 'finalised') return undefined
-    const corrections = await this.owner.undoWithoutFinalising(facts, position)
+    const changes = await this.owner.undoWithoutFinalising(facts, position)
     const resumed = log.require(facts)
-    return { how: 'resumed', mark: resumed, corrections, handedOver: this.replaced.get(resumed)?.save }
+    return { how: 'resumed', mark: resumed, ...changes, handedOver: this.replaced.get(resumed)?.save }
   }
 
   private requireNotDeparting(): void {

@@ -71,6 +71,17 @@ final class EngineSaver extends Saver {
         }
     }
 
+    /** The player sees a correction long before the next autosave, so the game hears of it at once. */
+    @Override
+    void reconciled(Map<String, Object> reconciliation) {
+        Reconciliation outcome = Reconciliation.fromJson(reconciliation);
+        report(outcome);
+        // The node releases the mark that it has loaded by itself, and has to hear only of carried ones and of failures.
+        if (kept != null || outcome.outcome() != Reconciliation.Outcome.RECONCILED) {
+            super.reconciled(reconciliation);
+        }
+    }
+
     @Override
     boolean hasRoomFor(Item item) {
         return kept.account().containsKey(item) || fits(kept.text() + item.json(), ENTRY_BYTES);

@@ -582,6 +582,14 @@ public final class InventorySession implements AutoCloseable {
         loaded.account().forEach(account::owe);
         Reconciliation.sumsOf(result.get("corrections")).forEach(account::owe);
         Json.objects(result.getOrDefault("reconciliations", List.of())).forEach(saver::reconciled);
+        // A save that was reconciled without its player has its corrections as debts, and a checkpoint has no reconciliation.
+        Map<Item, Long> untold = result.containsKey("reconciliations") || loaded.mark() == null
+                ? new LinkedHashMap<>()
+                : new LinkedHashMap<>(Reconciliation.sumsOf(result.get("corrections")));
+        loaded.untold().forEach((item, amount) -> Stamp.book(untold, item, amount));
+        if (!untold.isEmpty()) {
+            saver.report(new Reconciliation(Stamp.serverOf(loaded.mark()), Reconciliation.Outcome.RECONCILED, Map.of(), untold));
+        }
         mark = (String) result.get("mark");
         number = (String) result.get("number");
         position = (Long) result.get("position");

@@ -110,7 +110,8 @@ abstract class Saver {
     /** Completes, on any thread, once the inventory and the stamp as they are now are durable. */
     abstract CompletableFuture<?> write();
 
-    final void reconciled(Map<String, Object> reconciliation) {
+    /** The inventory has got the outcome for a mark, of which the game and the node hear once it is saved. */
+    void reconciled(Map<String, Object> reconciliation) {
         unsaved.add(reconciliation);
     }
 
@@ -181,11 +182,14 @@ abstract class Saver {
                 .map(now -> Json.fields("session", mark, "unsavedMs", msSince(now.sinceNanos()), "problem", now.problem()));
     }
 
-    /** Has the session's thread close it with a last save. Only the attendant's thread calls it. */
+    /**
+     * Has the session's thread close it with a last save, or end it if the node has already given an engine's save to
+     * another login. Only the attendant's thread calls it.
+     */
     final void recall(SiloMeshException reason) {
-        if (recalledNanos == null && ownsSave() && !isDeparting) {
+        if (recalledNanos == null && !isDeparting) {
             recalledNanos = System.nanoTime();
-            session.thread().execute(() -> session.close().accept(reason));
+            session.thread().execute(() -> (ownsSave() ? session.close() : session.end()).accept(reason));
         }
     }
 
@@ -266,7 +270,9 @@ abstract class Saver {
         for (Map<String, Object> each : contained) {
             if (unsaved.remove(each)) {
                 settled.add(Json.fields("mark", each.get("mark"), "outcome", each.get("outcome")));
-                report(Reconciliation.fromJson(each));
+                if (ownsSave()) {
+                    report(Reconciliation.fromJson(each));
+                }
             }
         }
         return session.thread().call("saves.confirm", Json.fields(

@@ -68,14 +68,6 @@ public final class SessionBuilder {
     }
 
     /**
-     * Sets the options that {@link #load} gives a player by default: {@link #takeOverAfter} two seconds, {@link #takeOverSilentAfter}
-     * a minute, and {@link #autosaveEvery} five seconds. A later call overrides one. It needs {@link #load}.
-     */
-    public SessionBuilder playerOptions() {
-        return takeOverAfter(TAKE_OVER_AFTER).takeOverSilentAfter(TAKE_OVER_SILENT_AFTER).autosaveEvery(AUTOSAVE_OF_PLAYERS);
-    }
-
-    /**
      * Makes a login wait for the node that last had the save, as that of a world does by default. A crash then locks the player out
      * until that node is back, but never leaves a move counted twice for a while.
      */
@@ -142,7 +134,7 @@ public final class SessionBuilder {
         return this;
     }
 
-    /** Tells the game what was undone or corrected, or that nothing could be, once that outcome is saved. */
+    /** Tells the game what was undone or corrected, or that nothing could be. With a {@link SaveStore}, it waits until that outcome is saved. */
     public SessionBuilder onReconciled(Consumer<Reconciliation> listener) {
         onReconciled = Objects.requireNonNull(listener);
         return this;

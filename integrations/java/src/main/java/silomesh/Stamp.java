@@ -18,6 +18,7 @@ import java.util.stream.Stream;
  * @param holder the client that has the save open and closes it on request, or null; earlier clients ignore it
  * @param replaced in a store, the last mark that the save has had of each other server, newest first; earlier clients drop them
  * @param number in a store, the node's count of the save's sessions, by which every server tells an older copy; or null
+ * @param untold the corrections that have entered the account while the player was away; earlier clients drop them
  */
 record Stamp(
         String mark,
@@ -28,7 +29,8 @@ record Stamp(
         List<String> carried,
         Map<String, Object> holder,
         List<String> replaced,
-        String number) {
+        String number,
+        Map<Item, Long> untold) {
     private static final long VERSION = 1;
     /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
     private static final long CARRYING_VERSION = 2;
@@ -36,7 +38,7 @@ record Stamp(
 
     Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried,
             String number) {
-        this(mark, position, isClosed, isTorn, account, carried, null, List.of(), number);
+        this(mark, position, isClosed, isTorn, account, carried, null, List.of(), number, Map.of());
     }
 
     static Stamp parse(byte[] bytes) {
@@ -87,7 +89,7 @@ record Stamp(
                 .filter(each -> !serverOf(each).equals(serverOf(mark)))
                 .limit(MOST_REPLACED)
                 .toList();
-        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, earlier, number);
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, earlier, number, untold);
     }
 
     /** The fields by which {@code saves.open} knows this save. */
@@ -102,7 +104,11 @@ record Stamp(
     }
 
     Stamp heldBy(Map<String, Object> client) {
-        return new Stamp(mark, position, isClosed, isTorn, account, carried, client, replaced, number);
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, client, replaced, number, untold);
+    }
+
+    Stamp withUntold(Map<Item, Long> corrections) {
+        return new Stamp(mark, position, isClosed, isTorn, account, carried, holder, replaced, number, corrections);
     }
 
     byte[] bytes() {
@@ -110,9 +116,6 @@ record Stamp(
     }
 
     String text() {
-        List<List<Object>> entries = account.entrySet().stream()
-                .map(entry -> List.<Object>of(entry.getKey(), entry.getValue()))
-                .toList();
         return Json.write(Json.fields(
                 "siloMesh", carried.isEmpty() ? VERSION : CARRYING_VERSION,
                 "mark", mark,
@@ -123,7 +126,23 @@ record Stamp(
                 "holder", holder,
                 "number", number,
                 "replaced", replaced.isEmpty() ? null : replaced,
-                "account", entries.isEmpty() ? null : entries));
+                "untold", entriesOf(untold),
+                "account", entriesOf(account)));
+    }
+
+    private static List<List<Object>> entriesOf(Map<Item, Long> amounts) {
+        return amounts.isEmpty()
+                ? null
+                : amounts.entrySet().stream().map(entry -> List.<Object>of(entry.getKey(), entry.getValue())).toList();
+    }
+
+    private static Map<Item, Long> amountsOf(Object entries) {
+        Map<Item, Long> amounts = new LinkedHashMap<>();
+        for (Object each : entries == null ? List.of() : (List<?>) entries) {
+            List<?> entry = (List<?>) each;
+            book(amounts, Item.fromJson(entry.get(0)), (Long) entry.get(1));
+        }
+        return amounts;
     }
 
     /** Adds to an entry, and removes it at 0. */
@@ -135,11 +154,7 @@ record Stamp(
     }
 
     private static Stamp of(Map<String, Object> fields) {
-        Map<Item, Long> account = new LinkedHashMap<>();
-        for (Object each : (List<?>) fields.getOrDefault("account", List.of())) {
-            List<?> entry = (List<?>) each;
-            book(account, Item.fromJson(entry.get(0)), (Long) entry.get(1));
-        }
+        Map<Item, Long> account = amountsOf(fields.get("account"));
         String mark = fields.get("mark").toString();
         boolean isClosed = Boolean.TRUE.equals(fields.get("closed"));
         boolean isCarrying = fields.get("siloMesh").equals(CARRYING_VERSION);
@@ -148,6 +163,7 @@ record Stamp(
         Map<String, Object> holder = Json.object(fields.get("holder"));
         List<String> replaced = Json.strings(fields.getOrDefault("replaced", List.of()));
         String number = (String) fields.get("number");
-        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder, replaced, number);
+        Map<Item, Long> untold = amountsOf(fields.get("untold"));
+        return new Stamp(mark, position, isClosed, fields.containsKey("torn"), account, carried, holder, replaced, number, untold);
     }
 }

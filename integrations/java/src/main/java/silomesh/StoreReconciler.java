@@ -213,11 +213,15 @@ final class StoreReconciler implements Runnable {
             opened = call("saves.open", fields);
         }
         Map<Item, Long> account = new LinkedHashMap<>(loaded.account());
-        Reconciliation.sumsOf(opened.get("corrections")).forEach((item, amount) -> Stamp.book(account, item, amount));
+        Map<Item, Long> untold = new LinkedHashMap<>(loaded.untold());
+        Reconciliation.sumsOf(opened.get("corrections")).forEach((item, amount) -> {
+            Stamp.book(account, item, amount);
+            Stamp.book(untold, item, amount);
+        });
         List<String> carried = Json.strings(opened.getOrDefault("carried", List.of()));
         Stamp closed = new Stamp(
                 (String) opened.get("mark"), (Long) opened.get("position"), true, loaded.isTorn(), account, carried,
-                (String) opened.get("number"));
+                (String) opened.get("number")).withUntold(untold);
 
         StoredRevision revision = new StoredRevision(place);
         revision.claimed(claimed);

@@ -117,6 +117,23 @@ final class AutosaveTest extends NodeFixture {
     }
 
     @Test
+    void aLoginInAnotherGameEndsTheSessionAndHearsWhatWasUndone() throws Exception {
+        Scope scope = Scope.player("second");
+        Pocket first = gems(64);
+        InventorySession earlier = open(mesh, scope, first);
+        Pocket loaded = first.saved();
+        await(earlier.storage("second").insert(GEM, 10));
+        try (SiloMeshClient other = new SiloMeshClient(url, tokenFile, "other", GAME)) {
+            await(other.connect());
+            autosave(other);
+            CompletableFuture<Reconciliation> told = new CompletableFuture<>();
+            InventorySession.builder(other, scope).onReconciled(told::complete).open(loaded.stamp, loaded);
+            assertEquals(new Reconciliation("a", Reconciliation.Outcome.RECONCILED, Map.of(GEM, 10L), Map.of()), await(told));
+            assertEquals("SCOPE_CLOSED", codeOf(earlier.ended()));
+        }
+    }
+
+    @Test
     void aPlayerWhoseLastServerIsAwayWaitsForIt(@TempDir Path directory) throws Exception {
         Pocket there = gems(64);
         Pocket loaded;

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The list of replaced marks is optional in format 1, because a new format would shut earlier clients out of every save. */
@@ -25,6 +26,13 @@ class StampTest {
         assertNull(Stamp.parse(WITHOUT_LIST).number());
         Stamp stamp = Stamp.parse("{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"number\":\"0123456789ab:7\"}");
         assertEquals("0123456789ab:7", Stamp.parse(stamp.bytes()).number());
+    }
+
+    @Test
+    void untoldCorrectionsAreOptionalAndSurviveBeingStored() {
+        assertEquals(Map.of(), Stamp.parse(WITHOUT_LIST).untold());
+        Stamp stamp = Stamp.parse("{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"untold\":[[{\"key\":\"a:gem\",\"id\":\"a:gem\",\"shortId\":\"a:gem\"},-3]]}");
+        assertEquals(Map.of(Item.of("a:gem"), -3L), Stamp.parse(stamp.bytes()).untold());
     }
 
     @Test
