@@ -12,6 +12,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
@@ -62,13 +64,13 @@ final class FolderStore implements SaveStore {
         for (long pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
             requireFolder();
             try {
-                Files.createDirectory(attempts);
+                Files.createDirectory(attempts, permitting("rwx------"));
             } catch (FileAlreadyExistsException usual) {
                 // It stays from one write to the next.
             }
             Path attempt = attempts.resolve(UUID.randomUUID().toString());
             try {
-                Files.write(attempt, encode(save), StandardOpenOption.CREATE_NEW);
+                Files.write(Files.createFile(attempt, permitting("rw-------")), encode(save), StandardOpenOption.WRITE);
                 return swap(scope, attempt, replaces);
             } catch (NoSuchFileException displaced) {
                 Thread.sleep(ThreadLocalRandom.current().nextLong(pauseMs));
@@ -98,11 +100,18 @@ final class FolderStore implements SaveStore {
 
     private void requireFolder() throws IOException {
         if (mayCreate) {
-            Files.createDirectories(folder);
+            Files.createDirectories(folder, permitting("rwx------"));
             mayCreate = false;
         } else if (!Files.isDirectory(folder)) {
             throw new IOException("the folder of the saves is missing; restore or create " + folder);
         }
+    }
+
+    /** Saves are for their owner alone. A file system without such permissions goes by those of the parent folder. */
+    private FileAttribute<?>[] permitting(String permissions) {
+        return folder.getFileSystem().supportedFileAttributeViews().contains("posix")
+                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions))}
+                : new FileAttribute<?>[0];
     }
 
     private Path fileOf(Scope scope) {

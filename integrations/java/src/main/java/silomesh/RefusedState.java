@@ -1,5 +1,9 @@
 package silomesh;
 
+import java.net.ConnectException;
+import java.net.UnknownHostException;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.sql.SQLException;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -8,8 +12,11 @@ import java.util.concurrent.TimeUnit;
 final class RefusedState {
     /** How long the game has for a repair. */
     private static final long REPAIR_NANOS = TimeUnit.SECONDS.toNanos(10);
-    /** The SQLSTATEs of a data exception, a violated constraint and an exceeded limit. */
-    private static final String CONTENT_STATES = "(22|23|54).*";
+    /**
+     * The SQLSTATEs of a data exception, a violated constraint and an exceeded limit. PostgreSQL also refuses everybody's
+     * writes with the general 54000, when it guards against the wraparound of its transaction ids.
+     */
+    private static final String CONTENT_STATES = "(22|23|54(?!000)).*";
     /** MariaDB's and MySQL's code for a statement beyond {@code max_allowed_packet}, which their drivers may also notice first. */
     private static final int PACKET_TOO_LARGE = 1_153;
     private static final int MOST_CAUSES = 8;
@@ -52,11 +59,22 @@ final class RefusedState {
     static boolean isOfContent(Throwable failure) {
         Throwable each = failure;
         for (int depth = 0; each != null && depth < MOST_CAUSES; depth++, each = each.getCause()) {
+            if (isOfNetwork(each)) {
+                return false;
+            }
             if (each instanceof IllegalArgumentException || each instanceof SQLException sql && refusesContent(sql)) {
                 return true;
             }
         }
         return false;
+    }
+
+    /** The JDK reports a name that does not resolve with an {@link IllegalArgumentException}, often as the cause of another. */
+    private static boolean isOfNetwork(Throwable failure) {
+        return failure instanceof UnresolvedAddressException
+                || failure instanceof UnsupportedAddressTypeException
+                || failure instanceof UnknownHostException
+                || failure instanceof ConnectException;
     }
 
     private static boolean refusesContent(SQLException failure) {
