@@ -21,7 +21,13 @@ const server = (serverId: string, facts = {}) => ({
 })
 const voters = (...names: string[]) => names.map((serverId) => ({ serverId, voter: true }))
 
-function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown> = {}): HealthFacts {
+function facts({
+  status = {},
+  a = { keeper: true },
+  b = {},
+  c = {},
+  ...rest
+}: Record<string, unknown> = {}): HealthFacts {
   const lists = {
     freeingWaitsFor: [],
     formersWaitFor: [],
@@ -38,7 +44,7 @@ function facts({ status = {}, b = {}, c = {}, ...rest }: Record<string, unknown>
       ...lists,
       ...(status as object),
     },
-    servers: [server('a'), server('b', b as object), server('c', c as object)],
+    servers: [server('a', a as object), server('b', b as object), server('c', c as object)],
     raft: { leader: 'a', peers: voters('a', 'b', 'c') },
     disk: { freeBytes: 50 * GIB, totalBytes: 100 * GIB },
     loopDelayMs: 3,
@@ -193,8 +199,10 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.same(advised({}), [])
   t.same(advised({ b: { ...holder, ...dead } }), [], 'a crash is no stop')
   t.same(advised({ raft, b: stopped }), [])
-  t.same(advised({ raft, b: holder }), ['keeper: true'])
-  t.same(advised({ raft, b: { ...holder, keeper: true } }), ['keeper: true'])
+  t.match(advise(facts({ a: {} })), [{ topic: 'keepers', message: /has no keeper/ }])
+  t.same(advised({ servers: [server('a')], raft }), [], 'a single server needs none')
+  t.same(advised({ raft, a: {}, b: holder }), ['keeper: true'])
+  t.same(advised({ raft, a: {}, b: { ...holder, keeper: true } }), ['keeper: true'])
   t.same(advised({ raft, b: holder, c: { keeper: true } }), ['silo-mesh hand-over'])
   t.same(advised({ b: stopped }), ["role: 'member'"])
   t.same(advised({ b: stopped, raft: { peers: voters(...'abcde') } }), [])

@@ -102,7 +102,7 @@ t.test('a window follows servers that come and go, although no quantity changes'
     const { available, locked } = shown!.entries[0]!
     return [available, locked?.message]
   }
-  const starting = '24 are with server game, which has yet to catch up with its peers'
+  const starting = '24 are locked until this server, game, has caught up with its peers'
   t.same(await slotAfter(500), [1n, `${message}; ${starting}`])
   const back = await mesh.start('hub')
   t.same(await slotAfter(10_000), [25n, undefined])

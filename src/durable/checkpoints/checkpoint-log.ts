@@ -650,7 +650,7 @@ export class CheckpointLog {
         `a later save has been committed or loaded since that checkpoint, or it is of another data directory${remedy}`,
       )
     throw new CheckpointUnknownError(
-      `this server does not know that checkpoint: its data directory is older than the save, or another one${remedy}`,
+      `this server does not know that checkpoint: its data directory is older than the save, is another one, or was started from a copy, which discards all checkpoints${remedy}`,
     )
   }
 

@@ -7,11 +7,11 @@ import type { Reachable, SettlementConditions } from './core/settlement-conditio
 /** The game API journals its results, so their size must not grow with the mesh. */
 const MAX_HOLDERS = 5
 
-const CLAUSES: Readonly<Record<ItemHolder['state'], string>> = {
-  away: 'which is away',
-  slow: 'which has not lent the rights in time',
-  starting: 'which has yet to catch up with its peers',
-  stranded: 'which has yet to reclaim its former rights',
+const WHEREABOUTS: Readonly<Record<ItemHolder['state'], (server: string) => string>> = {
+  away: (server) => `with server ${server}, which is away`,
+  slow: (server) => `with server ${server}, which has not lent the rights in time`,
+  starting: (server) => `locked until this server, ${server}, has caught up with its peers`,
+  stranded: (server) => `with server ${server}, which has yet to reclaim its former rights`,
 }
 
 /** What decides whose rights this server can use. */
@@ -110,9 +110,7 @@ function describe(
   unsaved: bigint,
   causes: UnsavedCauses,
 ): string {
-  const parts = holders.map(
-    ({ amount, serverId, state }) => `${are(amount)} with server ${serverId}, ${CLAUSES[state]}`,
-  )
+  const parts = holders.map(({ amount, serverId, state }) => `${are(amount)} ${WHEREABOUTS[state](serverId)}`)
   const rest = holders.reduce((left, { amount }) => left - amount, total - unsaved)
   if (unsaved > 0n) parts.push(describeUnsaved(unsaved, causes))
   if (rest > 0n) parts.push(`${are(rest)} with other servers`)

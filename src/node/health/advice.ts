@@ -11,6 +11,8 @@ export interface Advice {
 }
 
 const MAX_GROUPS_NAMED = 10
+const SET_KEEPERS =
+  'Set `keeper: true` on two or more servers that stay up, so that a server which stops leaves its rights with them. A Java game sets keeper=true in silo-mesh.properties.'
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',
@@ -70,16 +72,25 @@ const names = (servers: readonly PeerFacts[]) => servers.map(({ serverId }) => s
 
 function adviseKeepers({ servers }: HealthFacts): Advice | undefined {
   const holders = servers.filter((server) => isStopped(server) && server.outOfReach > 0n)
-  if (holders.length === 0) return undefined
+  if (holders.length === 0) return adviseFirstKeepers(servers)
   const items = holders.reduce((sum, { outOfReach }) => sum + outOfReach, 0n)
   const remedy = servers.some((server) => server.keeper && !isAway(server))
     ? 'Run `silo-mesh hand-over` before a long downtime, since a stop gives the keepers only what it can in five seconds.'
-    : 'Set `keeper: true` on two or more servers that stay up, so that a server which stops leaves its rights with them.'
+    : SET_KEEPERS
   const cause = holders.every(({ status }) => status === 'left') ? 'stop' : 'absence'
   return {
     topic: 'keepers',
     message: `the ${cause} of ${names(holders)} has locked ${items} items`,
     remedy,
+  }
+}
+
+function adviseFirstKeepers(servers: readonly PeerFacts[]): Advice | undefined {
+  if (servers.length < 2 || servers.some(({ keeper }) => keeper)) return undefined
+  return {
+    topic: 'keepers',
+    message: 'this mesh has no keeper, so even a clean stop of a server locks what was deposited there',
+    remedy: SET_KEEPERS,
   }
 }
 

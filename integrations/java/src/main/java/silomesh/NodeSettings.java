@@ -137,6 +137,7 @@ record NodeSettings(Map<String, String> values) {
     /** Puts the keys of the owner's file in place of the variables, options and flags that a message of the node names. */
     static String inOwnersTerms(String message) {
         String text = OPTION.matcher(message).replaceAll("$1=true in " + FILE);
+        text = text.replace(", or the variable SILO_MESH_ONLY_COPY=true", "");
         text = NAME.matcher(text).replaceAll("$1 in " + FILE);
         text = FLAG.matcher(text).replaceAll("$1 in " + FILE);
         text = OVERRIDDEN.matcher(text).replaceAll(FILE);
