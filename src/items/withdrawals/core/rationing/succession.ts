@@ -2,6 +2,8 @@ import { type Machine, VISIT_MS } from './machine.js'
 
 /** A search looks at so many of the machines that have been silent longest, so that it costs the same in any factory. */
 const CANDIDATES = 32
+/** A machine that has been silent for this long has missed more turns than a poll under a new name could gain it. */
+const LONG_SILENCE_MS = 15_000
 
 /**
  * Keeps a machine that changes its name from counting twice. Nothing tells such a machine from a new one, so each new name replaces
@@ -17,8 +19,9 @@ export class Succession {
     if (!machine.want.isNamedByGame) return
     this.named.delete(machine)
     if (appearedMs !== undefined) {
-      const former = this.mostOverdue(appearedMs, nowMs)
-      machine.mayBorrow = former === undefined
+      const isNew = appearedMs === nowMs
+      const former = this.mostOverdue(appearedMs, nowMs) ?? (isNew ? undefined : this.oldestOneOff(nowMs))
+      machine.mayBorrow = former === undefined || (isNew && nowMs - former.askedMs >= LONG_SILENCE_MS)
       if (former) this.replace(former, machine, appearedMs)
     }
     this.named.add(machine)
@@ -33,6 +36,16 @@ export class Succession {
     former.replacedMs = appearedMs
     heir.debt += former.debt
     former.debt = 0
+  }
+
+  /** The name that has wrongly replaced a returning machine may itself have been given up since. */
+  private oldestOneOff(nowMs: number): Machine | undefined {
+    let left = CANDIDATES
+    for (const machine of this.named) {
+      if (left-- === 0 || nowMs - machine.askedMs <= VISIT_MS) break
+      if (!machine.hasReturned) return machine
+    }
+    return undefined
   }
 
   private mostOverdue(silentSinceMs: number, nowMs: number): Machine | undefined {
