@@ -4,6 +4,7 @@ import pg from 'pg'
 import t from 'tap'
 import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.js'
 import { postgresSettings } from '../../src/backends/sql/postgres/postgres-settings.js'
+import { recordedDatabase } from '../../src/backup/saves/database-url.js'
 import { mariadbTlsOf } from '../../src/base/model/database-url/mariadb-url.js'
 import { urlForPg } from '../../src/base/model/database-url/postgres-url.js'
 import { WHO } from './tls.js'
@@ -57,6 +58,7 @@ t.test('a URL of PostgreSQL protects a backend and saves alike', async (t) => {
         'ssl-mode=REQUIRED',
       ],
       ...['channel_binding=require', 'sslnegotiation=direct', `sslrootcert=${ca}`, `${compatible}=verify-ca`],
+      `sslrootcert=${ca}&ssl=no-verify`,
       ...[
         'sslmode=disable&ssl=true',
         'sslmode=disable&sslmode=require',
@@ -93,6 +95,8 @@ t.test('a MariaDB backend verifies what its URL does not waive, and saves what i
     ['useSSL=true', 'name', 'required'],
     [`useSSL=true&ssl-ca=${ca}`, 'name', 'verify-ca'],
     ['ssl={"rejectUnauthorized":true}', 'name', 'verify-ca'],
+    ['ssl={"rejectUnauthorized":true}&sslMode=trust', 'name', 'verify-ca'],
+    [`sslmode=prefer&ssl-ca=${ca}`, 'name', 'preferred'],
     ['ssl=true&trustServerCertificate=true', 'nothing', 'verify-full'],
     ['ssl=true&sslMode=trust', 'nothing', 'verify-full'],
     ['ssl=true&disableSslHostnameVerification=true', 'authority', 'verify-full'],
@@ -101,4 +105,12 @@ t.test('a MariaDB backend verifies what its URL does not waive, and saves what i
     t.same([checkOfMariaBackend(url), mariadbTlsOf(url).mode], [ofBackend, ofSaves], query)
   }
   t.match(mariaSettings(place(`mariadb://db/game?ssl=true&ssl-ca=${ca}`)).config.ssl, { ca: 'ca' })
+})
+
+t.test('a parameter that the driver would ignore neither drops TLS nor chooses this machine', async (t) => {
+  for (const query of ['sslMode=', 'ssl='])
+    t.throws(() => mariaSettings(place(`mariadb://db/game?${query}`)), /is empty/)
+  for (const query of ['hostaddr=10.0.0.9', 'service=prod', 'socketPath=/run'])
+    t.throws(() => postgresSettings(place(`postgres:///game?${query}`)), /names no host/)
+  t.equal(recordedDatabase('mysql:///game'), 'game', 'but an earlier backup may have recorded no host')
 })

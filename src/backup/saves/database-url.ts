@@ -31,10 +31,20 @@ export function readSavesUrl(
   return { url, database }
 }
 
+/** The database in a URL that a backup has recorded. An earlier release may have accepted one without a host. */
+export function recordedDatabase(text: string): string {
+  const rules = { what: 'backup.json', schemes: MARIADB_SCHEMES, isPlacedElsewhere: true }
+  return decoded(readDatabaseUrl(text, rules).pathname.slice(1))
+}
+
 /** A wrong flag has another exit code than a wrong setting. */
 function parsed(text: string): URL {
   try {
-    return readDatabaseUrl(text, { what: '--saves', schemes: [...POSTGRES_SCHEMES, ...MARIADB_SCHEMES] })
+    return readDatabaseUrl(text, {
+      what: '--saves',
+      isForLibpq: true,
+      schemes: [...POSTGRES_SCHEMES, ...MARIADB_SCHEMES],
+    })
   } catch (error) {
     throw error instanceof ConfigError ? new UsageError(error.message) : error
   }

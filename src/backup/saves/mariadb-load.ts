@@ -2,7 +2,7 @@ import { RefusedError } from '../../base/model/program-errors.js'
 import { piecesOfFile } from '../../platform/file-listing.js'
 import { IDENTITY_SUFFIX } from '../../save-stores/identity/place.js'
 import { plain } from '../../terminal/visible.js'
-import { readSavesUrl } from './database-url.js'
+import { recordedDatabase } from './database-url.js'
 import { MariadbClient } from './mariadb-client.js'
 import { FIND_TABLES_OF_SAVES } from './mariadb-dump.js'
 import {
@@ -28,7 +28,7 @@ export function mariadbLoad(
   let hasBegun = false
   let isSurveyed = false
   const readDump = () => {
-    const source = recorded && readSavesUrl(recorded.from, 'MYSQL_PWD').database
+    const source = recorded && recordedDatabase(recorded.from)
     const names = new SqlDumpNames(source, client.database)
     const dump = piecesOfFile(`${directory}/${MARIADB_FILE}`)
     return { names, pieces: portableDump(dump, { disablesEvents: isRehearsal, names }) }

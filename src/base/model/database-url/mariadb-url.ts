@@ -69,7 +69,9 @@ function checkOfBackend(
   mode: TlsMode | undefined,
 ): MariadbTls['ofBackend'] {
   // A backend takes MySQL's PREFERRED for a wish for TLS like any other.
-  if (mode === 'preferred' && !parameters.some(({ value }) => /^preferred$/i.test(value))) return 'if-offered'
+  const wantsTls = (each: Parameter) =>
+    /^preferred$/i.test(each.value) || FILES.has(each.key) || (CHECKS.has(each.key) && !isWaiver(each))
+  if (mode === 'preferred' && !parameters.some(wantsTls)) return 'if-offered'
   // A check that the URL demands by name outweighs a waiver. `ssl=true` demands none by name.
   const byName = parameters.filter(
     (each) => each.key.startsWith('sslverify') || !(isOn(each.value) || driverNotationOf(each)),
@@ -77,7 +79,10 @@ function checkOfBackend(
   const hasSwitch = parameters.some(modeOf)
   const demanded = hasSwitch ? strictestOf(byName.map(modeOf)) : mode
   if (verifies(demanded)) return demanded === 'verify-full' ? 'name' : 'authority'
-  if (parameters.some(isWaiver)) return 'nothing'
+  const rejectsUnauthorized = parameters
+    .map(driverNotationOf)
+    .some((options) => typeof options === 'object' && options.rejectUnauthorized === true)
+  if (parameters.some(isWaiver) && !rejectsUnauthorized) return 'nothing'
   return parameters.some(({ key, value }) => key === NAME_WAIVER && isOn(value)) ? 'authority' : 'name'
 }
 

@@ -63,8 +63,10 @@ export function postgresTlsOf(url: string): PostgresTls {
   const isImplied =
     binding === 'require' || (!hasMode && (paths.length > 0 || lastOf('sslnegotiation') === 'direct'))
   const named = namedModeOf(parameters)
+  // Only `sslmode` waives the check against an authority that the URL names.
+  const isWaiverVoid = named === 'unverified' && !hasMode && paths.some(({ name }) => name === 'sslrootcert')
   return {
-    mode: isImplied && (named ?? 'off') === 'off' ? 'required' : named,
+    mode: isWaiverVoid || (isImplied && (named ?? 'off') === 'off') ? 'required' : named,
     hasLibpqMeanings: hasMode && lastOf('uselibpqcompat') === 'true',
     files: Object.fromEntries(paths.map(({ name, value }) => [FILES[name as keyof typeof FILES], value])),
     bindsChannel: binding !== 'disable',
