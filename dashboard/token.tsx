@@ -6,12 +6,27 @@ import { readPlace } from './address.js'
 const TOKEN_KEY = 'silo-mesh token'
 /** The view that a tab could not show for lack of a token. */
 const WANTED_KEY = 'silo-mesh view'
+/** An unused token is dropped, since another server or program may later answer at the same address, as through a forwarded port. */
+const KEPT_MS = 12 * 60 * 60 * 1000
 
-export const keptToken = (): string | null => localStorage.getItem(TOKEN_KEY)
+export function keptToken(): string | null {
+  const [untilMs, token] = localStorage.getItem(TOKEN_KEY)?.split(' ') ?? []
+  const leftMs = Number(untilMs) - Date.now()
+  if (token === undefined || !(leftMs > 0)) {
+    localStorage.removeItem(TOKEN_KEY)
+    return null
+  }
+  if (leftMs < KEPT_MS / 2) store(token)
+  return token
+}
+
+function store(token: string): void {
+  localStorage.setItem(TOKEN_KEY, `${Date.now() + KEPT_MS} ${token}`)
+}
 
 function keepToken(token: string | null): void {
   if (token === null) localStorage.removeItem(TOKEN_KEY)
-  else localStorage.setItem(TOKEN_KEY, token)
+  else store(token)
   // Only the other tabs get this event from the browser.
   dispatchEvent(new Event('storage'))
 }

@@ -84,7 +84,7 @@ t.test(
       await colleague.getByText('This page needs a token').waitFor()
       await enter()
       t.strictSame([await thieves(colleague), colleague.url()], [expected, shared], `a colleague ${way}`)
-      await colleague.evaluate("localStorage.setItem('silo-mesh token', 'revoked')")
+      await colleague.evaluate("localStorage.setItem('silo-mesh token', Date.now() + 60000 + ' revoked')")
     }
   },
 )
