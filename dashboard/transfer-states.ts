@@ -45,10 +45,11 @@ function describeAbsence({ server_id: server, status }: Unheard[number]): string
 }
 
 export function describeTransfer(
-  { enabled, owner, state }: Given<'transfers_page'>['transfers'][number],
+  { enabled, owner, state, unhosted_world: world }: Given<'transfers_page'>['transfers'][number],
   unheard: Unheard,
 ): Described {
   if (!enabled || state !== null) return describeState(enabled ? state! : 'disabled')
+  if (world !== undefined) return { text: "no host of its source's world is running", tone: 'failure' }
   if (owner === null) return { text: 'waits for a server to take it over', tone: 'warning' }
   const absent = unheard.find(({ server_id }) => server_id === owner)
   return absent

@@ -169,6 +169,11 @@ export class Saves {
   }
 
   /** @internal */
+  get isRejoining(): boolean {
+    return this.#parts.isRejoining()
+  }
+
+  /** @internal */
   get acceptances(): SaveParts['acceptances'] {
     return this.#parts.acceptances
   }

@@ -223,7 +223,7 @@ t.test('such a mesh is restored with its saves, and has the items of its retired
 })
 
 t.test('a server that is restored alone takes players only from a backend that has survived', async (t) => {
-  const { at, lobby, start } = await lostWithBackend(t)
+  const { at, lobby, run, start } = await lostWithBackend(t)
   await lobby.stop()
   renameSync(at('lobby'), at('lost'))
   await silo(['backup', 'restore', at('monday'), '-d', at('lobby')])
@@ -232,6 +232,7 @@ t.test('a server that is restored alone takes players only from a backend that h
     code: 'STORE_WENT_BACK',
   })
   await t.rejects(alone.logIn('ann', { signal: AbortSignal.timeout(3_000) }), { code: 'ABORTED' })
+  t.match((await run('doctor')).stdout, /restored without its mesh[\s\S]*--whole-mesh/)
   await alone.stop()
 
   const back = await start('former')

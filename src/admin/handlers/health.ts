@@ -3,7 +3,7 @@ import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { callHost } from '../../base/util/host-callback.js'
 import { isAway } from '../../node/health/absences.js'
-import { advise, RESTORED_SAVES } from '../../node/health/advice.js'
+import { advise, RESTORED_ALONE, RESTORED_SAVES } from '../../node/health/advice.js'
 import type { HealthFacts } from '../../node/health/health-facts.js'
 import type { MeshFinding } from '../../node/health/mesh-health.js'
 import { type Finding, type Health, judge } from '../../node/health/verdict.js'
@@ -28,6 +28,7 @@ export function healthHandlers(served: ServedNode): Handlers<typeof healthRoutes
       const { ledger } = served.access
       const history = ledger ? await ledger.reach().then(toWire, () => undefined) : null
       const advice = [
+        ...(served.access.isRejoining() ? [RESTORED_ALONE] : []),
         ...ofMesh,
         ...advise(facts),
         ...(node.saves.acceptances.awaitsDecision || node.saves.acceptances.refusesSaves

@@ -112,7 +112,10 @@ async function* entriesOf<Entry>(list: (page: PageOf) => Promise<Page<Entry>>): 
 export function describeRun(node: MeshNode, transfer: Transfer) {
   const { owner, progress } = node.transfers.status(transfer.id)
   const { state, moved, waiting: waitingForRights } = progress ?? {}
-  return toWire({ ...transfer, owner, state, moved, waitingForRights })
+  const source = node.anchors.peek(transfer.from)
+  const isUnhosted = source?.ownWorld === true && !adminAccess(node).hasLiveHost(source.world)
+  const run = toWire({ ...transfer, owner, state, moved, waitingForRights })
+  return { ...run, ...(isUnhosted && { unhosted_world: source.world }) }
 }
 
 function requireVoter(node: MeshNode, server: string): void {

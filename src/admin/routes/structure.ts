@@ -50,6 +50,8 @@ export const transferRun = v.object({
   state: nullableText,
   moved: nullableText,
   waiting_for_rights: nullableNumber,
+  /** The world of the source, if none of its hosts is running. */
+  unhosted_world: v.optional(v.string()),
 })
 
 const raft = v.object({

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import type { Given } from '../../admin/routes.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
+import { plain } from '../../terminal/visible.js'
 import {
   addClientOptions,
   addTimeout,
@@ -123,6 +124,9 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
     return
   }
   const { created_by: creator, enabled, from, moved, owner, rate, to, version } = transfer
+  const world = transfer.unhosted_world
+  const unknownState =
+    world === undefined ? `ask ${owner ?? 'again'}` : `no host of the world ${plain(world)} is running`
   const lines: [string, string][] = [
     ['transfer', id],
     ['from', from],
@@ -130,7 +134,7 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
     ['items', describeItems(transfer)],
     ['rate', enabled ? `${rate} items a second` : `${rate} items a second, disabled`],
     ['run by', owner ?? 'nobody yet'],
-    ['state', transfer.state === null ? `ask ${owner ?? 'again'}` : describeState(transfer)],
+    ['state', transfer.state === null ? unknownState : describeState(transfer)],
     ['moved', moved === null ? `ask ${owner ?? 'again'}` : `${moved} since ${owner} took it over`],
     ['version', `${version}, made by ${creator}`],
   ]

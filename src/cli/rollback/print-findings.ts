@@ -190,7 +190,7 @@ function printShortfalls(sink: TextSink, plan: Plan, display: ItemDisplay, title
   printReceivers(sink, plan, display)
   for (const world of plan.other_worlds)
     sink.write(
-      `World ${world} needs a server that hosts it. Run there: silo-mesh rollback --resume ${plan.id}\n`,
+      `World ${world} needs a server that hosts it. Once this rollback has run, continue it there with \`rollback --resume ${plan.id}\`\n`,
     )
 }
 

@@ -36,6 +36,9 @@ export interface AdminAccess
   mayPlayOn(server: string, silentMs: number): Promise<boolean>
   /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
   isLastingHost(server: string): boolean
+  hasLiveHost(world: string): boolean
+  /** Whether logins wait, because this server was restored alone and has not found its mesh. */
+  isRejoining(): boolean
   /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
   mayLackWrites(server: string, world: string): boolean
   /** Whether the stored save may lack moves that only this server can undo. */
@@ -99,6 +102,8 @@ export function adminAccess(node: MeshNode): AdminAccess {
     // A disposable server stores no move that a lasting one lacks.
     mayPlayOn: async (server, silentMs) =>
       !core.view.isDisposable(server) && !(await core.links.processes.isDown(server, silentMs)),
+    hasLiveHost: (world) => core.view.hostsOf(world).length > 0,
+    isRejoining: () => core.saves.isRejoining,
     hasOpenMoves: (scope) => core.durableState.checkpoints.hasOpenMoves(scopeKey(scope)),
     lendSaves: (open) => core.saves.reconciler.lend(open),
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,

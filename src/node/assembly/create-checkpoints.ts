@@ -171,6 +171,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       core.freshness.isAwaited ||
       isRejoining() ||
       links.lineage?.inherited !== undefined,
+    isRejoining,
     hasEverDeparted: (server) => view.hasEverDeparted(server),
     ...tallyParts(core),
     isLogConfirmed: () => isLogConfirmed(core),

@@ -23,6 +23,14 @@ export const RESTORED_SAVES: Advice = {
     'what its player took in between is doubled and what they put in is lost. For an older save it is the reverse.',
 }
 
+export const RESTORED_ALONE: Advice = {
+  topic: 'saves',
+  message: 'this server was restored without its mesh, and its logins wait until it finds that mesh',
+  remedy:
+    'Start a server that was not restored, or the backend that has the data. If all those are lost, stop this server, empty its ' +
+    'directory, and repeat `backup restore` with --whole-mesh.',
+}
+
 export function advise(facts: HealthFacts): Advice[] {
   if (facts.isRetired) return []
   return [

@@ -302,9 +302,12 @@ export const CHECKS = {
     for (const [serverId, items] of locked) {
       const retiring = status.retiring.find((each) => each.serverId === serverId)
       const message = `${items} items are locked, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
-      const remedy = retiring
-        ? `They begin to pass to another server once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
-        : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
+      const isHeirWaiting = retiring?.waitsFor.length === 1 && retiring.waitsFor[0] === status.serverId
+      const remedy = isHeirWaiting
+        ? `They are passing to ${status.serverId}. If that server has just been restored, or has returned with only its keys, this takes formerGraceMs, by default an hour.`
+        : retiring
+          ? `They begin to pass to another server once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
+          : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
       const waitsFor = retiring?.waitsFor ?? (serverId === status.serverId ? status.formersWaitFor : [])
       const awaited = servers.filter((server) => isAway(server) && waitsFor.includes(server.serverId))
       yield about(
