@@ -30,7 +30,8 @@ function markOf(number: number, isClean: boolean, session = SESSION): SaveMark {
 const OPEN = Array.from({ length: 16 }, (_, number) => ({ mark: markOf(number, false) }))
 const LAST = { mark: markOf(99, true) }
 const FOREIGN = markOf(0, false, 'b'.repeat(12)).text
-const ORDER = [null, ...OPEN.map(({ mark }) => mark.text), LAST.mark.text, FOREIGN]
+const LOADED = markOf(0, true, 'c'.repeat(12))
+const ORDER = [null, LOADED.text, ...OPEN.map(({ mark }) => mark.text), LAST.mark.text, FOREIGN]
 const saveOf = (mark: string | null) => (mark === alternateMarkOf(LAST.mark).text ? LAST.mark.text : mark)
 
 interface Variant {
@@ -39,6 +40,7 @@ interface Variant {
   /** How the store refuses a write that changes nothing, if it does. */
   readonly refusesSame?: Failure['kind']
   readonly callbackTimeoutMs?: number
+  /** Whether the session has loaded a save, without which it reads before its logout. */
   readonly logsOutBlind?: boolean
 }
 
@@ -60,7 +62,9 @@ class World {
   constructor(private readonly variant: Variant) {
     const { callbackTimeoutMs = PATIENCE_MS } = variant
     this.state = initialWriteState(policyOf({ callbackTimeoutMs }, true), SESSION)
-    this.handle({ kind: 'loaded', mark: undefined, logsOutBlind: variant.logsOutBlind === true })
+    if (variant.logsOutBlind) this.history = [LOADED.text]
+    const mark = variant.logsOutBlind ? LOADED : undefined
+    this.handle({ kind: 'loaded', mark, logsOutBlind: true })
     this.run('stored', 'save')
   }
 
@@ -225,11 +229,16 @@ t.test('a save that was there before the logout does not pass for its successor'
 })
 
 t.test('a logout writes a save again that the store has lost', async (t) => {
-  for (const before of [[], ['away']]) {
-    const world = new World(BLIND).run('log-out', ...before)
+  for (const world of [new World(BLIND).run('log-out'), new World(SWAPPING).run('log-out', 'away')]) {
     world.history.push(null)
     t.same([world.run('stored').outcome, world.shown], ['done', LAST.mark.text])
   }
+})
+
+t.test('a logout whose answer was lost does not bring a deleted save back', async (t) => {
+  const world = new World(BLIND).run('log-out', 'unanswered')
+  world.history.push(null)
+  t.same([world.run('stored').outcome, world.shown], ['replaced: unknown', null])
 })
 
 t.test('a session goes on if the twin of the save that it has loaded arrives late', async (t) => {

@@ -87,15 +87,17 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
 
 /**
  * Judges a read. After a clean save that no read has preceded, the store may show what was there before that save. A foreign
- * one then proves it stored only by listing its logout. A missing one is taken for lost, as in the failover that has failed the write.
+ * one then proves it stored only by listing its logout. A missing one was lost before, if every attempt was refused.
  */
 function judgeRead(
-  { doubt, isLogoutUnchecked, loaded, session }: WriteState<Marked>,
+  { doubt, isLogoutUnchecked, loaded, session, unrefusedCleanAttempts }: WriteState<Marked>,
   { carried, mark, showsLogout }: Extract<WriteEvent<Marked>, { kind: 'read' }>,
 ): StoreVerdict {
   const judge = (sent: SaveMark | undefined) => judgeStored({ session, loaded, sent }, mark, carried)
   const verdict = judge(doubt?.save.mark)
-  const mayBeEarlier = verdict.kind === 'unknown' || (verdict.kind === 'followed' && !showsLogout)
+  const mayBeEarlier =
+    (verdict.kind === 'unknown' && unrefusedCleanAttempts === 0) ||
+    (verdict.kind === 'followed' && !showsLogout)
   return isLogoutUnchecked && mayBeEarlier ? judge(undefined) : verdict
 }
 
@@ -118,7 +120,9 @@ function proceed<Save extends Marked>(state: WriteState<Save>): WriteStep<Save> 
   // A compare-and-swap needs no read before it, except for a clean save. Another session's save that was already there
   // could later be mistaken for proof that the clean one had been stored and loaded.
   if (!save.mark.isClean) return send(state, save, expectedMark(state), true)
-  if (state.logsOutBlind) return send({ ...state, isLogoutUnchecked: true }, save, expectedMark(state), true)
+  // A failover can lose a first save whole, and only a read before the write tells that from a deletion after it.
+  if (state.logsOutBlind && state.loaded)
+    return send({ ...state, isLogoutUnchecked: true }, save, expectedMark(state), true)
   return startCall(state, { kind: 'check', save })
 }
 
