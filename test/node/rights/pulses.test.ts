@@ -138,20 +138,24 @@ for (const isBatched of [true, false]) {
   })
 }
 
-t.test('a machine that renames itself gains nothing beside slow neighbours', async (t) => {
-  await using mesh = new TestMesh({ roundTripMs: 20 })
-  const factory = await Factory.of(mesh, 3)
-  factory.mine(0, 30)
-  const [cheat, ...neighbours] = Array.from({ length: 5 }, () => new Furnace(1e6))
-  const others = [factory.loop(0, byExtract), ...neighbours]
-  for (const [at, furnace] of neighbours.entries())
-    factory.every(2, () => byExtract(factory.pool(1), furnace, `slow ${at}`))
-  let tick = 0
-  factory.every(0.25, () => byExtract(factory.pool(1), cheat!, `cheat ${tick++}`))
-  await factory.run(30)
-  const [got] = await factory.gains([cheat!, ...others], 90)
-  t.ok(got! <= 1.05 * 450, `it got ${got}, and fair is 450`)
-})
+for (const asks of [1, 2])
+  t.test(
+    `a machine that asks ${asks} times under each name gains nothing beside slow neighbours`,
+    async (t) => {
+      await using mesh = new TestMesh({ roundTripMs: 20 })
+      const factory = await Factory.of(mesh, 3)
+      factory.mine(0, 30)
+      const [cheat, ...neighbours] = Array.from({ length: 5 }, () => new Furnace(1e6))
+      const others = [factory.loop(0, byExtract), ...neighbours]
+      for (const [at, furnace] of neighbours.entries())
+        factory.every(2, () => byExtract(factory.pool(1), furnace, `slow ${at}`))
+      let tick = 0
+      factory.every(0.25, () => byExtract(factory.pool(1), cheat!, `cheat ${Math.floor(tick++ / asks)}`))
+      await factory.run(30)
+      const [got] = await factory.gains([cheat!, ...others], 90)
+      t.ok(got! <= 1.05 * 450, `it got ${got}, and fair is 450`)
+    },
+  )
 
 t.test('a new machine gets its items although another has asked on its server before', async (t) => {
   await using mesh = new TestMesh({ roundTripMs: 20 })

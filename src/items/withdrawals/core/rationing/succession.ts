@@ -2,6 +2,8 @@ import { type Machine, VISIT_MS } from './machine.js'
 
 /** A search looks at so many of the machines that have been silent longest, so that it costs the same in any factory. */
 const CANDIDATES = 32
+/** A name that has been silent for so many of its usual gaps may have been given up. */
+const OVERDUE_GAPS = 1.5
 /** A machine that has been silent for this long has missed more turns than a poll under a new name could gain it. */
 const LONG_SILENCE_MS = 15_000
 
@@ -20,7 +22,7 @@ export class Succession {
     this.named.delete(machine)
     if (appearedMs !== undefined) {
       const isNew = appearedMs === nowMs
-      const former = this.mostOverdue(appearedMs, nowMs) ?? (isNew ? undefined : this.oldestOneOff(nowMs))
+      const former = this.mostOverdue(appearedMs, nowMs) ?? (isNew ? undefined : this.givenUp(nowMs))
       machine.mayBorrow = former === undefined || (isNew && nowMs - former.askedMs >= LONG_SILENCE_MS)
       if (former) this.replace(former, machine, appearedMs)
     }
@@ -39,13 +41,14 @@ export class Succession {
   }
 
   /** The name that has wrongly replaced a returning machine may itself have been given up since. */
-  private oldestOneOff(nowMs: number): Machine | undefined {
+  private givenUp(nowMs: number): Machine | undefined {
     let left = CANDIDATES
     for (const machine of this.named) {
       if (left-- === 0 || nowMs - machine.askedMs <= VISIT_MS) break
       if (!machine.hasReturned) return machine
     }
-    return undefined
+    const overdue = this.mostOverdue(nowMs, nowMs)
+    return overdue && nowMs - overdue.askedMs > OVERDUE_GAPS * overdue.gapMs ? overdue : undefined
   }
 
   private mostOverdue(silentSinceMs: number, nowMs: number): Machine | undefined {
