@@ -4,7 +4,7 @@ import pg from 'pg'
 import t from 'tap'
 import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.js'
 import { postgresSettings } from '../../src/backends/sql/postgres/postgres-settings.js'
-import { recordedDatabase } from '../../src/backup/saves/database-url.js'
+import { readSavesUrl, recordedDatabase } from '../../src/backup/saves/database-url.js'
 import { mariadbTlsOf } from '../../src/base/model/database-url/mariadb-url.js'
 import { urlForPg } from '../../src/base/model/database-url/postgres-url.js'
 import { WHO } from './tls.js'
@@ -112,5 +112,7 @@ t.test('a parameter that the driver would ignore neither drops TLS nor chooses t
     t.throws(() => mariaSettings(place(`mariadb://db/game?${query}`)), /is empty/)
   for (const query of ['hostaddr=10.0.0.9', 'service=prod', 'socketPath=/run'])
     t.throws(() => postgresSettings(place(`postgres:///game?${query}`)), /names no host/)
+  t.throws(() => postgresSettings(place('postgres://db/game?sslrootcert=')), /is empty/)
+  t.throws(() => readSavesUrl('mariadb:///game?host=db', 'MYSQL_PWD'), /names no host/)
   t.equal(recordedDatabase('mysql:///game'), 'game', 'but an earlier backup may have recorded no host')
 })

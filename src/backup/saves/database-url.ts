@@ -9,6 +9,8 @@ const HOST = String.raw`(?:\[[^\]/]*\]|[^:,/?@]*)(?::\d*)?`
 /** libpq takes a list of hosts, which no standard URL has. */
 const FURTHER_HOSTS = new RegExp(`^([^/]*//(?:[^/?]*@)?${HOST})(?:,${HOST})+(?=[/?]|$)`)
 
+const PLACES_OF_LIBPQ = ['host', 'hostaddr', 'service']
+
 /** Checks a URL that goes to PostgreSQL's programs. @throws UsageError */
 export function checkPostgresUrl(text: string): void {
   const database = /[?&](?:dbname|service)=([^&]+)/.exec(text)?.[1]
@@ -42,7 +44,7 @@ function parsed(text: string): URL {
   try {
     return readDatabaseUrl(text, {
       what: '--saves',
-      isForLibpq: true,
+      places: /^postgres/i.test(text) ? PLACES_OF_LIBPQ : ['socketPath'],
       schemes: [...POSTGRES_SCHEMES, ...MARIADB_SCHEMES],
     })
   } catch (error) {

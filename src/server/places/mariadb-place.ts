@@ -39,7 +39,7 @@ export async function mariadbPlace(
   text: string,
   { connections, environment, logger }: PlaceOptions,
 ): Promise<SavePlace> {
-  const url = readDatabaseUrl(text, { what: 'saves', schemes: MARIADB_SCHEMES })
+  const url = readDatabaseUrl(text, { what: 'saves', schemes: MARIADB_SCHEMES, places: ['socketPath'] })
   // The driver would fail on a bare %.
   url.pathname = `/${encodeURIComponent(decoded(url.pathname.slice(1)))}`
   const missing = 'saves in MariaDB or MySQL need their driver: npm install mysql2'

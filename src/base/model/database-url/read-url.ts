@@ -2,7 +2,7 @@
 import { ConfigError } from '../errors.js'
 
 /** The parameters with which the clients take a host or a socket, in place of one before the path. */
-const PLACES = { pg: ['host'], libpq: ['host', 'hostaddr', 'service'], mariadb: ['host', 'socketPath'] }
+const PLACES = { postgres: ['host'], mariadb: ['host', 'socketPath'] }
 /** A user without a host, as in `postgres://game@/game?host=/run`. The clients take that, and `URL` does not. */
 const USER_WITHOUT_HOST = /^([^/]*\/\/[^/?#]*@)(?=\/)/
 
@@ -12,15 +12,12 @@ export interface UrlRules {
   readonly schemes: readonly string[]
   /** Whether options beside the URL name the host or the socket. */
   readonly isPlacedElsewhere?: boolean
-  /** Whether a URL of PostgreSQL goes to its own programs, which know more parameters than `pg`. */
-  readonly isForLibpq?: boolean
+  /** The parameters that can name the host or the socket, if the client knows others than a backend's driver. */
+  readonly places?: readonly string[]
 }
 
 /** Parses a URL, and normalises the encoding of its user name and password. @throws ConfigError */
-export function readDatabaseUrl(
-  text: string,
-  { isForLibpq = false, isPlacedElsewhere, schemes, what }: UrlRules,
-): URL {
+export function readDatabaseUrl(text: string, { isPlacedElsewhere, places, schemes, what }: UrlRules): URL {
   const scheme = schemes.find((each) => text.toLowerCase().startsWith(each))
   if (scheme === undefined) {
     const beginnings = schemes.map((each) => `${each}//`).join(' or ')
@@ -37,11 +34,7 @@ export function readDatabaseUrl(
   if (url.hostname.includes(','))
     throw new ConfigError(`${what}: a URL names one host. For a Redis or NATS cluster, give a list of URLs`)
   // Each driver would choose this machine, so that every server had a database of its own.
-  if (
-    !isPlacedElsewhere &&
-    (url.hostname === '' || standard !== text) &&
-    !namesPlaceOtherwise(url, isForLibpq)
-  )
+  if (!isPlacedElsewhere && (url.hostname === '' || standard !== text) && !namesPlaceOtherwise(url, places))
     throw new ConfigError(
       `${what}: the URL names no host or socket. Write the host after two slashes, as in ${scheme}//localhost`,
     )
@@ -50,11 +43,11 @@ export function readDatabaseUrl(
   return url
 }
 
-function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL, isForLibpq: boolean): boolean {
+function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL, places: UrlRules['places']): boolean {
   if (protocol === 'socket:') return pathname.startsWith('/')
   const hasOneOf = (names: readonly string[]) => names.some((name) => searchParams.get(name))
-  if (/^(mariadb|mysql)/.test(protocol)) return hasOneOf(PLACES.mariadb)
-  return /^(postgres|pg)/.test(protocol) && hasOneOf(isForLibpq ? PLACES.libpq : PLACES.pg)
+  if (/^(mariadb|mysql)/.test(protocol)) return hasOneOf(places ?? PLACES.mariadb)
+  return /^(postgres|pg)/.test(protocol) && hasOneOf(places ?? PLACES.postgres)
 }
 
 /** Decodes a part of a URL. A text with a bare % was never encoded, and is taken as it stands. */
