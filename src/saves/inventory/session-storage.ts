@@ -213,7 +213,14 @@ export class SessionStorage {
       'take',
       { writes, acceptsFewer: true, scope: this.#operation.scope, machine },
       options,
-      (container, storage) => this.#takeHeld(container.narrowedTo(wanted), storage, wanted, limit, machine),
+      (container, storage) =>
+        this.#takeHeld(
+          container.narrowedTo(wanted, typeof item === 'string' ? item : undefined),
+          storage,
+          wanted,
+          limit,
+          machine,
+        ),
     )
     return this.#counted(receipt && this.#withLimitShortfall(receipt, wanted, most), machine)
   }
