@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Given } from '../dist/src/admin/routes.js'
 import { type Query, queryText } from './address.js'
-import { dropToken, keptToken } from './token.js'
+import { dropToken, keptToken, renewToken } from './token.js'
 
 export type { Given }
 
@@ -68,6 +68,7 @@ export async function request<Answer>(
       ]),
     })
     if (response.status === 401) dropToken(token)
+    if (response.ok) renewToken(token)
     const body = await response.json()
     return response.ok ? { answer: body } : { problem: body.message }
   } catch {

@@ -11,13 +11,16 @@ const KEPT_MS = 12 * 60 * 60 * 1000
 
 export function keptToken(): string | null {
   const [untilMs, token] = localStorage.getItem(TOKEN_KEY)?.split(' ') ?? []
-  const leftMs = Number(untilMs) - Date.now()
-  if (token === undefined || !(leftMs > 0)) {
+  if (token === undefined || !(Number(untilMs) > Date.now())) {
     localStorage.removeItem(TOKEN_KEY)
     return null
   }
-  if (leftMs < KEPT_MS / 2) store(token)
   return token
+}
+
+/** The server has accepted that token. */
+export function renewToken(accepted: string | null): void {
+  if (accepted !== null && keptToken() === accepted) store(accepted)
 }
 
 function store(token: string): void {

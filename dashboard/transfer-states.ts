@@ -49,7 +49,7 @@ export function describeTransfer(
   unheard: Unheard,
 ): Described {
   if (!enabled || state !== null) return describeState(enabled ? state! : 'disabled')
-  if (world !== undefined) return { text: "no host of its source's world is running", tone: 'failure' }
+  if (world !== undefined) return { text: "no host of its source's world can be reached", tone: 'failure' }
   if (owner === null) return { text: 'waits for a server to take it over', tone: 'warning' }
   const absent = unheard.find(({ server_id }) => server_id === owner)
   return absent

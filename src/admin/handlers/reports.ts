@@ -29,12 +29,15 @@ export function reportHandlers(
     },
     members: async (_, send, signal) => {
       const { mayPlayOn } = adminAccess(node)
-      for (const member of node.members.list()) {
-        if (signal.aborted) return
-        const ofDead = member.status === 'dead' && {
+      const described = node.members.list().map(async (member) => ({
+        ...toWire(member),
+        ...(member.status === 'dead' && {
           may_play_on: await mayPlayOn(member.serverId, member.silentMs ?? 0),
-        }
-        await send({ ...toWire(member), ...ofDead })
+        }),
+      }))
+      for (const member of await Promise.all(described)) {
+        if (signal.aborted) return
+        await send(member)
       }
     },
     members_release: async ({ server_id: serverId }) => {

@@ -50,7 +50,7 @@ export const transferRun = v.object({
   state: nullableText,
   moved: nullableText,
   waiting_for_rights: nullableNumber,
-  /** The world of the source, if none of its hosts is running. */
+  /** The world of the source, if none of its hosts can be reached. */
   unhosted_world: v.optional(v.string()),
 })
 

@@ -126,7 +126,7 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
   const { created_by: creator, enabled, from, moved, owner, rate, to, version } = transfer
   const world = transfer.unhosted_world
   const unknownState =
-    world === undefined ? `ask ${owner ?? 'again'}` : `no host of the world ${plain(world)} is running`
+    world === undefined ? `ask ${owner ?? 'again'}` : `no host of the world ${plain(world)} can be reached`
   const lines: [string, string][] = [
     ['transfer', id],
     ['from', from],
