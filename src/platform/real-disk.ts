@@ -45,11 +45,11 @@ function warnOnce(path: string, { message }: Error): void {
 /** The machine's file system. */
 class RealDisk implements Disk {
   /** Saves in a folder and short commands lock nothing, and so start no thread. */
-  #calls: FileCalls = onSharedThreads
+  private calls: FileCalls = onSharedThreads
 
   /** Creates missing parents too, and makes all of them durable. */
   async makeDirectory(path: string): Promise<void> {
-    const first = await attempt('create directory', path, () => this.#calls.mkdir(path, DIRECTORY_MODE))
+    const first = await attempt('create directory', path, () => this.calls.mkdir(path, DIRECTORY_MODE))
     if (first === undefined) return
     // Each new directory has its name in its parent: sync all parents, from the innermost to that of the first created.
     const top = dirname(resolve(first))
@@ -60,45 +60,45 @@ class RealDisk implements Disk {
   }
 
   async list(path: string): Promise<string[]> {
-    return (await attempt('list', path, () => this.#calls.readdir(path))).sort()
+    return (await attempt('list', path, () => this.calls.readdir(path))).sort()
   }
 
   openAppend(path: string): Promise<AppendFile> {
-    return RealAppendFile.open(this.#calls, path)
+    return RealAppendFile.open(this.calls, path)
   }
 
   openRead(path: string): Promise<ReadFile> {
-    return RealReadFile.open(this.#calls, path)
+    return RealReadFile.open(this.calls, path)
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await attempt('rename', from, () => despiteScanners(() => this.#calls.rename(from, to)))
+    await attempt('rename', from, () => despiteScanners(() => this.calls.rename(from, to)))
   }
 
   async remove(path: string): Promise<void> {
-    await attempt('remove', path, () => despiteScanners(() => this.#calls.unlink(path)))
+    await attempt('remove', path, () => despiteScanners(() => this.calls.unlink(path)))
   }
 
   async syncDirectory(path: string): Promise<void> {
     // Windows cannot open a directory for that; NTFS journals its names by itself.
     if (process.platform === 'win32') return
     await attempt('sync directory', path, async () => {
-      const descriptor = await this.#calls.open(path, fs.constants.O_RDONLY)
+      const descriptor = await this.calls.open(path, fs.constants.O_RDONLY)
       try {
-        await this.#calls.fsync(descriptor)
+        await this.calls.fsync(descriptor)
       } catch (error) {
         // Network and shared mounts have no sync of a directory. There is no other way to make a name durable.
         if (!NO_SYNC.has((error as NodeJS.ErrnoException).code ?? '')) throw error
         warnOnce(path, error as Error)
       } finally {
-        await this.#calls.close(descriptor)
+        await this.calls.close(descriptor)
       }
     })
   }
 
   /** Whoever locks a directory runs a server in it, which must outlast a hang of that disk. */
   lock(path: string): Promise<DiskLock> {
-    this.#calls = onOwnThreads
+    this.calls = onOwnThreads
     return acquireDirectoryLock(path)
   }
 

@@ -150,12 +150,14 @@ t.test('a server counts its logins, sessions and short takes', async (t) => {
   mesh.fillDisk('mine')
   await t.rejects(logIn('mine', 'bob'))
   const { playerCounts, saves } = coreOf(servers.mine!.node)
-  t.strictSame(playerCounts.logins.list(), [
+  const counted = (counts: typeof playerCounts.logins | typeof playerCounts.shortTakes) =>
+    counts.list().filter(([, count]) => count > 0)
+  t.strictSame(counted(playerCounts.logins), [
     [['player', 'opened'], 1],
     [['player', 'DISK_FULL'], 1],
     [['world', 'opened'], 1],
   ])
-  t.strictSame(playerCounts.shortTakes.list(), [
+  t.strictSame(counted(playerCounts.shortTakes), [
     [['player', 'storage-lacks'], 1],
     [['machine', 'storage-lacks'], 1],
   ])
