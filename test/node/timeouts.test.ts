@@ -30,6 +30,8 @@ type Prepare = (stage: Stage) => Promise<(limit: Limit) => Promise<unknown>>
 
 const PATIENT = { timeoutMs: 60_000 }
 const SPLIT_MS = 8_000
+/** It ends before the other servers count as dead. */
+const BRIEF_SPLIT_MS = 3_000
 const BYTES = Uint8Array.of(1)
 const EVENT = { type: 'custom:test', entityType: 'test', entityId: 'test' } as const
 
@@ -348,7 +350,7 @@ async function threeServers(t: Test, roundTripMs: number, home: Home = 'the mesh
 async function outcomesOf(
   t: Test,
   calls: Record<string, Prepare>,
-  obstacle: 'split' | 'older split' | 'distance',
+  obstacle: 'brief split' | 'split' | 'older split' | 'distance',
   timeoutMs: number,
   home: Home,
 ) {
@@ -366,14 +368,15 @@ async function outcomesOf(
     const outcome = await call({ timeoutMs }).then((result) => (result === false ? 'wrong' : 'done'), String)
     return { name: Object.keys(calls)[n], outcome, tookMs: mesh.nowMs - beganMs }
   })
-  await mesh.pass(SPLIT_MS)
+  await mesh.pass(obstacle === 'brief split' ? BRIEF_SPLIT_MS : SPLIT_MS)
   mesh.heal()
   way.isDown = false
   return mesh.passUntil(Promise.all(outcomes), { timeoutMs: 120_000 })
 }
 
 /** These are documented not to wait for a server or a backend that is known to be out of reach. */
-const ENDING_EARLY = new Set(['players.give', 'take of a session', 'trade of a session', 'home.move'])
+const TAKES = ['players.give', 'take of a session', 'trade of a session']
+const ENDING_EARLY = new Set([...TAKES, 'home.move'])
 /** The timeout of these is documented to cover each wait for rights or ledgers, and not the whole call. */
 const WITH_FURTHER_WAITS = /^players\./
 
@@ -391,7 +394,7 @@ const CASES: readonly (readonly [string, Record<string, Prepare>, Home])[] = [
 
 for (const [name, calls, home] of CASES)
   t.test(name, async (t) => {
-    for (const obstacle of ['split', 'older split'] as const) {
+    for (const obstacle of [TAKES.includes(name) ? 'brief split' : 'split', 'older split'] as const) {
       const outcomes = await outcomesOf(t, calls, obstacle, PATIENT.timeoutMs, home)
       if (obstacle === 'older split' && ENDING_EARLY.has(name)) {
         t.match(

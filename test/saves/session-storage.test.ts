@@ -118,12 +118,15 @@ t.test('a trade moves everything or nothing', async (t) => {
   hub.storage('vault').deposit('coal', 10)
   await mesh.pass(1_000)
   const { bag, session, vault } = await login(game)
-  const buy = (price: number, goods: number, item = 'emerald') =>
+  const buy = (price: number, goods: number, item = 'emerald', options = {}) =>
     mesh.passUntil(
-      vault.trade([
-        { item: 'diamond', insert: price, storage: 'till' },
-        { item, take: goods },
-      ]),
+      vault.trade(
+        [
+          { item: 'diamond', insert: price, storage: 'till' },
+          { item, take: goods },
+        ],
+        options,
+      ),
     )
   bag.capacity = 64
   await buy(5, 5)
@@ -144,7 +147,8 @@ t.test('a trade moves everything or nothing', async (t) => {
   await t.rejects(vault.trade(steps), /257 steps, but one atomic write holds at most 256/)
   await t.rejects(vault.trade([{ item: 'coal' }]), /exactly one of insert and take/)
   mesh.cut('hub', 'game')
-  await t.rejects(buy(10, 10, 'coal'), refused('rights-unreachable'))
+  // The next trade has to begin before the hub counts as dead, or it would not wait.
+  await t.rejects(buy(10, 10, 'coal', { timeoutMs: 500 }), refused('rights-unreachable'))
   t.same([bag.items, vault.quantity('emerald'), game.storage('till').quantity('diamond')], [after, 5n, 5n])
   const leaving = t.rejects(buy(10, 10, 'coal'), { code: 'SCOPE_CLOSED' })
   await mesh.passUntil(Promise.all([session.close(), leaving]))
