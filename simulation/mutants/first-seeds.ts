@@ -56,6 +56,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-save-is-clean-before-its-undo-has-spread': 58,
   'a-save-is-handed-over-without-a-fence': 6,
   'a-save-omits-its-debts': 27,
+  'a-save-waits-for-no-peer': 36,
   'a-server-ignores-the-syncs-of-its-peers': 4,
   'a-snapshot-does-not-wait-for-operations-in-flight': 27,
   'a-standing-report-omits-unreconciled-saves': 8,

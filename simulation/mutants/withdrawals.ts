@@ -283,7 +283,7 @@ const settlementMutants: readonly Mutant[] = [
     'W13',
     30,
     (run) => {
-      run.override(Debts.prototype, 'of', () => () => 0)
+      run.override(Debts.prototype, 'uncovered', () => () => 0)
     },
     ['C2'],
   ),

@@ -11,6 +11,8 @@ export interface LostDisk {
   readonly downMs: number
   /** Whether an operator retires the server, where there is a Raft group. Otherwise it returns under its name, with its key alone. */
   readonly isRetired: boolean
+  /** Whether its links fall silent shortly before, so that its last moves reach no peer. */
+  readonly fallsSilent: boolean
 }
 
 /** The name of the workload or variant without that suffix. */
@@ -24,6 +26,7 @@ export function withLostDisk(options: RunOptions, random: SeededRandom): RunOpti
     earliestMs: Math.round(options.safetyMs * (0.2 + 0.5 * random.uniform())),
     downMs: 100 + random.delay(2_000, 10_000),
     isRetired: options.founder !== undefined && random.chance(0.5),
+    fallsSilent: random.chance(0.5),
   }
   return { ...options, lostDisk }
 }

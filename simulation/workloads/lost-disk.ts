@@ -13,6 +13,7 @@ import type { Run } from '../run/run.js'
 import type { LostDisk } from '../run/with-lost-disk.js'
 import { attempt } from './attempt.js'
 import { TIMEOUT_MS } from './come-about.js'
+import { cutBetween } from './cut-between.js'
 import { restartWhenRetired } from './membership.js'
 import { REFUSALS } from './operator-of-keys.js'
 
@@ -20,11 +21,18 @@ const LOOK_MS = 5
 const RETRY_MS = 1_000
 /** The share of a save's wait that counts, since clocks drift and the harness looks only now and then. */
 const SURE_SHARE = 0.75
+/** The share of a save's wait for which a server falls silent. A save that did not wait would be stored in that time. */
+const SILENT_SHARE = 0.5
 
 /** How far a server that has a peer for each partition had written at one moment. */
 interface Written {
   readonly atUs: number
   readonly numbers: ReadonlyMap<string, number>
+}
+
+interface Silence {
+  readonly server: Server<MeshNode>
+  readonly untilUs: number
 }
 
 export function loseOneDisk(run: Run): void {
@@ -34,6 +42,7 @@ export function loseOneDisk(run: Run): void {
   const untilUs = run.nowUs + options.safetyMs * 1_000
   const shortestWaitMs = watchWaits(run)
   const pasts = new Map<number, Written[]>()
+  let silence: Silence | undefined
   const look = () => {
     if (run.over || run.nowUs >= untilUs) return
     const sureUs = run.nowUs - SURE_SHARE * shortestWaitMs() * 1_000
@@ -45,12 +54,22 @@ export function loseOneDisk(run: Run): void {
       while (past[1] && past[1].atUs <= sureUs) past.shift()
       pasts.set(number, past)
       const isSafe = node && past[0] && past[0].atUs <= sureUs && isAcknowledged(node, past[0])
-      if (isSafe && hasUnsavedMoves(node) && cluster.mayLoseDisk(number))
+      if (!isSafe || !hasUnsavedMoves(node) || !cluster.mayLoseDisk(number)) continue
+      if (plan.fallsSilent) silence ??= fallSilent(run, server, SILENT_SHARE * shortestWaitMs())
+      if (!silence || (silence.server === server && run.nowUs >= silence.untilUs))
         return destroy(run, server, plan, untilUs)
     }
+    if (silence && run.nowUs >= silence.untilUs) silence = undefined
     cluster.after(LOOK_MS, look)
   }
   cluster.after(plan.earliestMs, look)
+}
+
+/** Cuts the server off from its peers, but not from the store. The cut outlasts the look that may destroy its disk. */
+function fallSilent(run: Run, server: Server<MeshNode>, forMs: number): Silence {
+  const peers = run.cluster.servers.filter((each) => each !== server)
+  run.cluster.after(forMs + 2 * LOOK_MS, cutBetween(run, [server], peers))
+  return { server, untilUs: run.nowUs + forMs * 1_000 }
 }
 
 /** A short `takeOverAfterMs` shortens the wait for a peer. */
