@@ -1,11 +1,15 @@
+import type { Timer } from '../base/ports/environment.js'
 import { onAbort } from '../base/util/abort.js'
 import { armLimit, pause } from '../base/util/deadline.js'
+import { withTimeLimit } from '../base/util/time-limit.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { StatementQueue } from './queue/statement-queue.js'
 
 /** A connection that has answered so recently is used without a ping, which a busy server therefore never sends. */
 const PING_AFTER_IDLE_MS = 5_000
 const PING_LIMIT_MS = 1_000
+/** At this pace, each of four connections is pinged in the background before a call would have to ping it. */
+const KEEP_WARM_EVERY_MS = 1_000
 /** A login can be aborted at any moment, which says nothing about an attempt to connect that has only just begun. */
 const MIN_CONNECT_LIMIT_MS = 1_000
 const POLL_MS = 100
@@ -33,6 +37,8 @@ export interface PoolDriver<Connection> {
   /** The most connections of the pool, if it tells. */
   readonly size?: number | undefined
   borrow(): Promise<Loan<Connection>>
+  /** How many connections are open and not borrowed, if the pool tells. */
+  idle?(): number
   /** Absent if the pool does not report new connections. Its connections then cannot be told apart by age. */
   readonly onConnect: ((listener: (identity: object) => void) => void) | undefined
   /** The sockets of the connections that the pool is still opening. */
@@ -65,11 +71,24 @@ export class Borrower<Connection> {
    */
   private lastBadConnectionMs = Number.NEGATIVE_INFINITY
   private abandonedRequests = 0
+  private keepsWarmForMs = 0
+  private warmUntilMs = Number.NEGATIVE_INFINITY
+  private warmingTimer: Timer | undefined
+  /** The ping that is under way in the background. */
+  private warming: Promise<unknown> | undefined
 
   constructor(private readonly driver: PoolDriver<Connection>) {
     this.queue = new StatementQueue(this.environment, driver.size || USUAL_POOL_SIZE)
     this.isPool = driver.onConnect !== undefined
     driver.onConnect?.((identity) => this.answeredMs.set(identity, this.nowMs()))
+  }
+
+  /**
+   * Pings idle connections in the background for so long after each call, so that the next call need not wait for a ping. It delays the
+   * pool's closing of them, and so is not for a game's own pool.
+   */
+  keepWarm(forMs: number): void {
+    this.keepsWarmForMs = forMs
   }
 
   /** Rejects as soon as the signal fires. Work that meets a read-only server is repeated once, on a new connection. */
@@ -86,11 +105,15 @@ export class Borrower<Connection> {
     signal: AbortSignal,
     work: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
+    // A new connection would cost several round trips.
+    if (this.warming && this.driver.idle?.() === 0) await unlessAborted(this.warming, signal)
     const loan = await this.borrowLive(signal)
     try {
       const result = await unlessAborted(work(loan.connection), signal)
       this.answeredMs.set(loan.identity, this.nowMs())
       loan.release()
+      this.warmUntilMs = this.nowMs() + this.keepsWarmForMs
+      this.warmLater()
       return result
     } catch (error) {
       const isReadOnly = this.driver.isReadOnly(error)
@@ -102,11 +125,48 @@ export class Borrower<Connection> {
     }
   }
 
+  private warmLater(): void {
+    if (this.warmingTimer || this.nowMs() >= this.warmUntilMs) return
+    this.warmingTimer = this.environment.scheduler.after(KEEP_WARM_EVERY_MS, () => {
+      this.warmingTimer = undefined
+      this.warming ??= this.pingIdlest().finally(() => {
+        this.warming = undefined
+      })
+      this.warmLater()
+    })
+  }
+
+  /** Pings one connection at a time, so that the others stay free. A pool that fails here fails the next call too, which reports it. */
+  private async pingIdlest(): Promise<void> {
+    const requests = Array.from({ length: this.driver.idle?.() ?? 0 }, () =>
+      withTimeLimit(this.environment.scheduler, PING_LIMIT_MS, (signal) => this.borrow(signal)),
+    )
+    const loans = (await Promise.allSettled(requests)).flatMap((each) =>
+      each.status === 'fulfilled' ? [each.value] : [],
+    )
+    const [idlest, ...others] = loans.sort((one, other) => this.lastAnswerMs(one) - this.lastAnswerMs(other))
+    for (const loan of others) loan.release()
+    if (!idlest) return
+    if (this.lastAnswerMs(idlest) > this.nowMs() - KEEP_WARM_EVERY_MS) return idlest.release()
+    if (this.lastAnswerMs(idlest) < this.lastBadConnectionMs) return idlest.discard()
+    if (await this.answersPing(idlest)) {
+      this.answeredMs.set(idlest.identity, this.nowMs())
+      idlest.release()
+    } else {
+      this.lastBadConnectionMs = this.nowMs()
+      idlest.discard()
+    }
+  }
+
+  private lastAnswerMs({ identity }: Loan<Connection>): number {
+    return this.answeredMs.get(identity) ?? Number.NEGATIVE_INFINITY
+  }
+
   private async borrowLive(signal: AbortSignal): Promise<Loan<Connection>> {
     for (;;) {
       const loan = await this.borrow(signal)
       if (!this.driver.onConnect) return loan
-      const answeredMs = this.answeredMs.get(loan.identity) ?? Number.NEGATIVE_INFINITY
+      const answeredMs = this.lastAnswerMs(loan)
       if (answeredMs >= this.lastBadConnectionMs) {
         if (answeredMs >= Math.max(this.lastAbortMs, this.nowMs() - PING_AFTER_IDLE_MS)) return loan
         const answers = await this.answersPing(loan, signal)
@@ -117,7 +177,7 @@ export class Borrower<Connection> {
     }
   }
 
-  private answersPing(loan: Loan<Connection>, signal: AbortSignal): Promise<boolean> {
+  private answersPing(loan: Loan<Connection>, signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const limit = { timeoutMs: PING_LIMIT_MS, signal }
       const disarm = armLimit(this.environment.scheduler, limit, () => resolve(false))

@@ -72,6 +72,7 @@ interface CorePool extends Partial<EventEmitter> {
   readonly config?: { readonly connectionLimit?: number }
   /** No public member leads to a connection that is still being opened. */
   readonly _allConnections?: { toArray?(): CoreConnection[] }
+  readonly _freeConnections?: { readonly length: number }
 }
 
 type Connection = Awaited<ReturnType<MariadbSavesPool['getConnection']>> & {
@@ -110,6 +111,7 @@ function driverOf(pool: MariadbSavesPool, core: CorePool | undefined): PoolDrive
   return {
     size: core?.config?.connectionLimit,
     borrow: async () => new MariadbLoan(await pool.getConnection(), DEDICATED_POOLS.has(pool)),
+    idle: () => core?._freeConnections?.length ?? 0,
     onConnect: core && ((listener) => core.on?.('connection', listener)),
     connecting: () =>
       (core?._allConnections?.toArray?.() ?? []).flatMap(({ authorized, stream }) =>

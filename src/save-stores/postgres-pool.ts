@@ -36,6 +36,7 @@ interface Pool extends PostgresSavesPool, EventEmitter {
   /** No public member leads to a client that is still connecting. */
   readonly _clients?: readonly Client[]
   readonly options?: { readonly max?: number }
+  readonly idleCount: number
   connect(): Promise<Client>
 }
 
@@ -62,6 +63,7 @@ function driverOf(pool: PostgresSavesPool): PoolDriver<PostgresSavesPool> {
   return {
     size: pool.options?.max,
     borrow: async () => loanOf(await pool.connect()),
+    idle: () => pool.idleCount,
     onConnect: (listener) => pool.on('connect', listener),
     connecting: () =>
       (pool._clients ?? []).flatMap(({ _connecting, connection }) =>

@@ -54,6 +54,7 @@ export async function mariadbPlace(
     ...(await tlsOptionsOf(tls, environment.disk)),
   })
   dedicate(pool)
+  borrowerOf(pool).keepWarm(IDLE_CONNECTION_MS)
   closeIdleConnections(pool, environment.scheduler)
   if (tls.mode === 'verify-full') verifyName(pool)
   if (tls.mode === 'preferred')

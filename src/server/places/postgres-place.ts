@@ -34,6 +34,7 @@ export async function postgresPlace(
   pool.on('error', ({ message }) =>
     logger.warn({ cause: message }, 'an idle connection to the database of saves was lost'),
   )
+  borrowerOf(pool).keepWarm(IDLE_CONNECTION_MS)
   return {
     defaultNames: TABLES,
     open: (name, options) => postgresSaves(pool, name, options),
