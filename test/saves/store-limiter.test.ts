@@ -6,11 +6,12 @@ for (const isStopping of [false, true])
   t.test(`a player ${isStopping ? 'overtakes chunks at a stop' : 'waits in turn during play'}`, async (t) => {
     const turns = new StoreLimiter(createRealEnvironment().scheduler)
     if (isStopping) turns.preferPlayers()
+    const chunks = 2 * MAX_CONCURRENT_STORE_CALLS
     const served: string[] = []
     const take = (kind: string) =>
       turns.take(async () => served.push(kind), new AbortController().signal, {
         isLastOfWorld: kind === 'chunk',
       })
-    await Promise.all([...Array.from({ length: 200 }, () => take('chunk')), take('player')])
-    t.equal(served.indexOf('player'), isStopping ? MAX_CONCURRENT_STORE_CALLS : 200)
+    await Promise.all([...Array.from({ length: chunks }, () => take('chunk')), take('player')])
+    t.equal(served.indexOf('player'), isStopping ? MAX_CONCURRENT_STORE_CALLS : chunks)
   })

@@ -1,7 +1,7 @@
 import type { Quota } from './quotas.js'
 import type { Statement } from './statement.js'
 
-const MAX_ROWS = 32
+const MAX_ROWS = 128
 /** The most bytes in one batch, which fit into the default `max_allowed_packet` of every version of MariaDB and MySQL. */
 export const MAX_BATCH_BYTES = 900_000
 const MAX_GAP_MS = 100

@@ -2,7 +2,7 @@ import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 
 /** The most sessions of a node that use their stores at once, apart from those whose calls hang. */
-export const MAX_CONCURRENT_STORE_CALLS = 64
+export const MAX_CONCURRENT_STORE_CALLS = 256
 /** If no permit is returned for this long while others wait, the present ones stop counting towards the limit. */
 const HANG_TIMEOUT_MS = 1_000
 
