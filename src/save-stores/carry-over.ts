@@ -8,7 +8,7 @@ import { SaveDamagedError } from '../base/model/errors.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { MOVED } from '../saves/core/save-mark.js'
 import type { StoreLabel } from '../saves/core/store-uses.js'
-import type { FormerStore, StoredSave } from '../saves/save-options.js'
+import type { FormerStore, MarkSwap, StoredSave } from '../saves/save-options.js'
 import { DELETED, isMoved, type ReadContext, type SaveSlot } from './save-slot.js'
 
 interface FormerSave {
@@ -97,7 +97,14 @@ export function carryingOver(id: string, slot: SaveSlot, formerStores: readonly 
     }
   }
 
+  async function claim(swap: MarkSwap, signal: AbortSignal): Promise<string | undefined> {
+    const json = await slot.claim!(swap, signal)
+    isFilled = json !== undefined
+    return json
+  }
+
   return {
+    claim: slot.claim && claim,
     async read(context) {
       const { former, own } = await locate(context)
       if (!former || !isMoved(former.save)) return former ? former.save : own

@@ -35,9 +35,9 @@ export function mariadbSaves(
   const { create, retention } = settingsOf('mariadbSaves', options)
   const borrower = borrowerOf('promise' in pool ? pool.promise() : pool)
   const saves = new MariadbSaveTable(borrower, name, new Creation(`table ${name}`, create))
-  const rows = new MariadbRows(borrower, saves)
   const earlier = earlierTableOf('mariadbSaves', table, retention !== undefined)
   const records = new MariadbRecords(borrower, table)
+  const rows = new MariadbRows(borrower, saves, records.name)
   return saveStores({
     slotOf: (id) => ({
       async read(context) {
@@ -46,6 +46,10 @@ export function mariadbSaves(
       },
       readRaw: (signal) => saves.readRaw(id, signal),
       swap: (expected, { json, mark }, signal) => rows.swap({ id, expected, mark, json }, signal),
+      claim: rows.canClaim
+        ? ({ expected, mark, store }, signal) =>
+            rows.claim({ id, expected, mark, identity: store.identity! }, signal)
+        : undefined,
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: mariadbCutsOf(borrower), address: { table: saves, id } }),

@@ -2,17 +2,18 @@
  * The statements that write several saves to MariaDB or MySQL. A join may have only 61 tables, so the rows are not joined one by one: a
  * table of the numbers from 1 on selects each row's values among the parameters.
  */
+import { ROW_OF_RECORD } from './identity/place.js'
 import { NOWAIT } from './mariadb-pool.js'
-import type { Swap } from './queue/statement.js'
+import type { Claim, Swap } from './queue/statement.js'
 
 /** The type and the length of a parameter. */
 const BYTES_PER_VALUE = 12
 
-export interface TablePart {
+export interface TablePart<Row = Swap> {
   readonly name: string
   /** The index hint for the key on `id`. */
   readonly hint: string
-  readonly rows: readonly Swap[]
+  readonly rows: readonly Row[]
 }
 
 export interface BoundStatement {
@@ -70,6 +71,20 @@ export function insertionOf({ hint, name, rows }: TablePart): BoundStatement {
   return { sql, values: [...values, String(rows.length)] }
 }
 
+/**
+ * Swaps the marks of the rows that match, and returns their ids and states. Only an INSERT can return rows, and only in MariaDB. This one
+ * inserts nothing, since it selects and locks rows that exist.
+ */
+export function claimOf({ hint, name, rows }: TablePart<Claim>, recordsTable: string): BoundStatement {
+  const { column, values } = columns()
+  const sql = `INSERT INTO ${name} (id, mark, state) SELECT held.id, ${column(rows, 'mark')}, held.state
+    FROM ${numbersFor(rows.length)} STRAIGHT_JOIN ${name} AS held ${hint} ON held.id = ${column(rows, 'id')}
+    WHERE held.mark = ${column(rows, 'expected')}
+      AND ${column(rows, 'identity')} = (SELECT CAST(CONVERT(identity USING ascii) AS BINARY) FROM ${recordsTable} WHERE id = ${ROW_OF_RECORD.identity})
+    FOR UPDATE ON DUPLICATE KEY UPDATE ${name}.mark = VALUES(mark) RETURNING id, state`
+  return { sql, values }
+}
+
 export function bytesOfValues(values: readonly string[]): number {
   return values.reduce((sum, value) => sum + Buffer.byteLength(value) + BYTES_PER_VALUE, 0)
 }
@@ -91,7 +106,7 @@ function paddedLength(rows: number): number {
 /** The calls of `column` must be in the order in which their results appear in the statement. */
 function columns() {
   const values: string[] = []
-  const column = (rows: readonly Swap[], field: keyof Swap) => {
+  const column = <Field extends string>(rows: readonly Record<Field, string | null>[], field: Field) => {
     const texts = rows.map((row) => row[field]!)
     // No save has the empty id.
     const all = padded(texts, '')

@@ -45,6 +45,10 @@ export function postgresSaves(
       },
       readRaw: (signal) => saves.readRaw(id, signal),
       swap: (expected, { json, mark }, signal) => rows.swap({ id, expected, mark, json }, signal),
+      claim: rows.canClaim
+        ? ({ expected, mark, store }, signal) =>
+            rows.claim({ id, expected, mark, identity: store.identity! }, signal)
+        : undefined,
       remove: (expected, signal) => saves.remove(id, expected, signal),
     }),
     jointOf: (id) => ({ store: postgresCutsOf(borrower), address: { table: saves, id } }),

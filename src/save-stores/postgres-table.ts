@@ -156,7 +156,7 @@ export class PostgresSaveTable {
   }
 
   /** A restore adds the key last, after the rows. */
-  private keylessError(): SaveCallbackError {
+  keylessError(): SaveCallbackError {
     return new SaveCallbackError(
       `table ${this.name} has no primary key on id; wait for its restore to finish, or add that key`,
     )

@@ -1,5 +1,5 @@
 import { MOVED } from '../saves/core/save-mark.js'
-import type { LoginReadContext, StoredSave } from '../saves/save-options.js'
+import type { LoginReadContext, MarkSwap, StoredSave } from '../saves/save-options.js'
 import type { RawSave } from '../saves/writing/save-archive.js'
 import type { FoundRecord } from './identity/store-records.js'
 
@@ -46,6 +46,8 @@ export interface SaveSlot {
   read(context: ReadContext): Promise<StoredSave<unknown> | undefined>
   /** Stores the save durably if the stored mark is the expected one, and returns whether it did. Null also matches no save. */
   swap(expected: string | null, save: SerialisedSave, signal: AbortSignal): Promise<boolean>
+  /** As `ClaimSave`. A store lacks it if it cannot do that in one request. */
+  readonly claim?: ((swap: MarkSwap, signal: AbortSignal) => Promise<string | undefined>) | undefined
   /** Removes the save durably if its mark is the expected one, and returns whether it did. */
   remove(expected: string | null, signal: AbortSignal): Promise<boolean>
 }

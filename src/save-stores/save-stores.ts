@@ -8,6 +8,7 @@ import type { OpenedStore, ProbedStore, StoreTokens } from '../saves/core/store-
 import { type JointSave, withJointSave } from '../saves/groups/joint-store.js'
 import { shelve } from '../saves/offline/lent-stores.js'
 import type {
+  ClaimSave,
   FormerStore,
   NewSave,
   SaveCallContext,
@@ -115,7 +116,10 @@ interface StoreKind extends Originals {
   formerStoresOf?(id: string): FormerStore[]
 }
 
+type DescribeStore = (signal: AbortSignal, found?: FoundRecord) => Promise<OpenedStore>
+
 const PROBED = new WeakMap<ArchivingSaveStores, ProbedStore>()
+const CLAIMS = new WeakMap<object, ClaimSave>()
 const EARLIER_SAVES = new WeakMap<ArchivingSaveStores, EarlierSaves>()
 
 const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
@@ -157,7 +161,9 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
         ...(await identify(environment, records, signal, found)),
         ...traits,
       })
-      const store = storeOf(id, slotWith(id, from ? [from] : formerStoresOf(id)), earlier, describe)
+      const slot = slotWith(id, from ? [from] : formerStoresOf(id))
+      const store = storeOf(id, slot, earlier, describe)
+      if (slot.claim) CLAIMS.set(store, identifyingClaim(slot.claim, describe))
       const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
       withJointSave(store.write, { ...kind.jointOf(id), stored })
       return shelve(store, { id, of: stores.of })
@@ -219,6 +225,21 @@ export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
   return PROBED.get(stores)
 }
 
+/** Returns how a login claims this very store's save. A game that has wrapped the store is never bypassed. */
+export function claimOf(store: SwappingStore): ClaimSave | undefined {
+  return CLAIMS.get(store)
+}
+
+/** A claim that succeeds has found the identity that it expects. */
+function identifyingClaim(claim: NonNullable<SaveSlot['claim']>, describe: DescribeStore): ClaimSave {
+  return async (swap, { identified, signal }) => {
+    const json = await claim(swap, signal)
+    const { identity, place } = swap.store
+    if (json !== undefined) identified?.(await describe(signal, { place, text: identity }))
+    return json
+  }
+}
+
 /** Lets logouts go on without their copies. In return, the owner of the pool awaits the returned function before it ends that pool. */
 export function awaitCopiesAtStop(stores: ArchivingSaveStores): () => Promise<void> {
   return EARLIER_SAVES.get(stores)!.awaitAtStop()
@@ -239,12 +260,7 @@ function checkFrom(caller: string, { from }: SaveStoreOptions): FormerStore | un
   return from
 }
 
-function storeOf(
-  id: string,
-  slot: SaveSlot,
-  earlier: EarlierSaves,
-  describe: (signal: AbortSignal, found?: FoundRecord) => Promise<OpenedStore>,
-): SwappingStore {
+function storeOf(id: string, slot: SaveSlot, earlier: EarlierSaves, describe: DescribeStore): SwappingStore {
   async function read(context?: Partial<ReadContext>) {
     const signal = signalOf(context)
     // A session always passes a context. A tool that passes none may well read from a replica.

@@ -6,7 +6,7 @@ import type { CheckpointScope } from '../durable/checkpoints/scope.js'
 import { type Container, checkContainer } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
 import type { InventoryChange, SaveReconciliation } from './core/save-correction.js'
-import type { OpenedStore } from './core/store-uses.js'
+import type { OpenedStore, StoreLabel } from './core/store-uses.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const DEFAULT_CALLBACK_TIMEOUT_MS = 30_000
@@ -53,6 +53,22 @@ export interface SaveCallContext {
 export interface LoginReadContext {
   readonly identified?: ((label: OpenedStore) => void) | undefined
 }
+
+/** @internal A compare-and-swap that replaces only the mark of a save, and only in the store with that identity. */
+export interface MarkSwap {
+  readonly store: StoreLabel
+  readonly expected: string
+  readonly mark: string
+}
+
+/**
+ * @internal Makes the swap durably, and resolves to the JSON of the save's state. Undefined means that the swap has had no effect, and
+ * never will.
+ */
+export type ClaimSave = (
+  swap: MarkSwap,
+  context: SaveCallContext & LoginReadContext,
+) => Promise<string | undefined>
 
 /** The context of `apply`. */
 export interface SaveApplyContext extends SaveCallContext {
@@ -229,6 +245,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly isLent?: boolean | undefined
   /** @internal `GameServer` has made the callbacks from a game's description. */
   readonly isDescribed?: boolean | undefined
+  /** @internal Lets a login load a closed save in one call. It bypasses `read` and `write`, so no game may have wrapped them. */
+  readonly claim?: ClaimSave | undefined
   /** @internal The session cannot see into the state, and stores it again under the version that it has loaded. */
   readonly isOpaque?: boolean | undefined
   /** @internal Rejects with NotFoundError unless the stored save is one that this server's undo log continues. */
@@ -290,6 +308,7 @@ const NAMES: OptionNames<SessionOptions<unknown>> = {
   refuseOnline: true,
   isLent: true,
   isDescribed: true,
+  claim: true,
   isOpaque: true,
   isGuessed: true,
   onlyMeshStore: true,

@@ -22,7 +22,7 @@ import type { MeshNode } from '../node/mesh-node.js'
 import type { LentSaves } from '../node/players/lent-saves.js'
 import type { KeepEarlierOptions } from '../save-stores/earlier/retention.js'
 import { otherSpellingsOf } from '../save-stores/other-spellings.js'
-import { type ArchivingSaveStores, probedOf } from '../save-stores/save-stores.js'
+import { type ArchivingSaveStores, claimOf, probedOf } from '../save-stores/save-stores.js'
 import { latestReadable } from '../saves/core/save-envelope.js'
 import { protectionsOfOptions } from '../saves/core/session-protections.js'
 import { jointSaveOf, withJointSave } from '../saves/groups/joint-store.js'
@@ -319,6 +319,7 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const opening = this.node.saves.open<State>(scope, {
       ...store,
       write: withJointSave(write, jointSaveOf(store.write)),
+      claim: claimOf(store),
       ...tuningOf(what, description),
       isDescribed: true,
       inventory,

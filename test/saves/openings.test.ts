@@ -5,6 +5,7 @@ import {
   openingsBetween,
   parseOpenings,
   printOpenings,
+  withClaim,
   withLogin,
   withLogout,
 } from '../../src/saves/core/openings.js'
@@ -52,3 +53,14 @@ t.test('changes among the same servers take no room, and a full list knows how f
   t.equal(serversBetween(first, list), undefined)
   t.equal(serversBetween(middle, list)?.length, MAX_OPENINGS)
 })
+
+t.test(
+  'a session that has only claimed the save gets an opening, and the next one the number after it',
+  async (t) => {
+    const closed = visit(undefined, 1)
+    const next = parseOpenings(printOpenings(logIn(withClaim(closed, 'zone-2'), 3, 3_000)))!
+    t.strictSame(serversBetween(closed, next), ['zone-2', 'zone-3'])
+    t.equal(next.entries.at(-1)!.number, 3)
+    t.equal(withClaim(next, 'zone-3'), next, 'a session that has stored a save is listed already')
+  },
+)

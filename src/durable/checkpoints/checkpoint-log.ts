@@ -474,6 +474,11 @@ export class CheckpointLog {
     }
   }
 
+  /** The record that removes a mark which no save has, and which no operation has followed. */
+  withdrawing({ scope, text }: MarkFacts): ScopeMarks {
+    return { scope, marks: this.scopes.get(scope)?.marks.filter((mark) => mark.text !== text) ?? [] }
+  }
+
   hasMark(facts: MarkFacts): boolean {
     return this.findMark(facts) !== undefined
   }

@@ -8,7 +8,7 @@ import { type LedgerPeriod, overlaps } from '../../history/core/server-history.j
 import type { LedgerShortfall } from '../../history/core/shortfalls.js'
 import type { HistoryParts } from '../../history/history-parts.js'
 import { runsOf, type Survey } from '../../history/survey.js'
-import { type Opening, replicaTag } from '../../saves/core/openings.js'
+import { type Opening, replicaTag, UNKNOWN_TAG } from '../../saves/core/openings.js'
 
 /** These gaps stand for lines that would have followed all the lines before them. That of a restored directory is written late. */
 const AT_THE_END: ReadonlySet<LedgerGap['reason']> = new Set(['crash', 'off'])
@@ -111,7 +111,9 @@ function unrecorded({ openings, sinceMsOn, survey, visits }: Evidence): LedgerDo
   // The mesh remembers only the last server of a name that has gone, so nothing else tells of an earlier one without a copy.
   const known = new Set(runs.map(({ replica }) => replicaTag(replica)))
   const forgotten = (openings ?? [])
-    .filter(({ replica }) => !known.has(replica))
+    .filter(({ replica, serverId }) =>
+      replica === UNKNOWN_TAG ? !runs.some((run) => isOf(serverId, run)) : !known.has(replica),
+    )
     .map(({ serverId }) => ({
       serverId,
       message: `server ${serverId} had the save under an identity of which no ledger or copy is left`,

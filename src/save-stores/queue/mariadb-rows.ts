@@ -1,11 +1,29 @@
+import { decodeText } from '../../base/util/decode-text.js'
 import type { RawSave } from '../../saves/writing/save-archive.js'
 import type { Borrower } from '../borrower.js'
 import { type Execute, NOWAIT, type RunCall } from '../mariadb-pool.js'
-import { type BoundStatement, bytesOfValues, insertionOf, padded, updateOf } from '../mariadb-statements.js'
+import {
+  type BoundStatement,
+  bytesOfValues,
+  claimOf,
+  insertionOf,
+  padded,
+  updateOf,
+} from '../mariadb-statements.js'
 import type { MariadbSaveTable } from '../mariadb-table.js'
 import type { ReadContext } from '../save-slot.js'
 import { classifyBatchError } from './mariadb-outcomes.js'
-import { type BatchFailure, type Outcome, type Statement, SWAP_TRAITS, type Swap } from './statement.js'
+import {
+  type BatchFailure,
+  CLAIM_TRAITS,
+  type Claim,
+  type Outcome,
+  type Statement,
+  SWAP_TRAITS,
+  type Swap,
+} from './statement.js'
+
+const SYNTAX_ERROR = 1064
 
 /**
  * Reads and writes the rows of one table through the queue of its pool. These databases do not say which rows a
@@ -13,12 +31,16 @@ import { type BatchFailure, type Outcome, type Statement, SWAP_TRAITS, type Swap
  */
 export class MariadbRows {
   private readonly reads: Statement<string, RawSave | undefined>
+  private readonly claims: Statement<Claim, string | undefined>
   private readonly firstSaves: Statement<Swap, boolean>
   private readonly swaps: Statement<Swap, boolean>
+  /** Whether the database has not understood a claim, as MySQL and MariaDB before 10.5 do not. */
+  private lacksReturning = false
 
   constructor(
     private readonly borrower: Borrower<RunCall>,
     private readonly table: MariadbSaveTable,
+    private readonly recordsTable: string | undefined,
   ) {
     const { name } = table
     const writes = (
@@ -38,6 +60,11 @@ export class MariadbRows {
       one: (id, signal) => table.readRaw(id, signal, true),
       many: (ids, signal) => this.readMany(ids, signal).catch(classifyBatchError),
     }
+    this.claims = {
+      ...CLAIM_TRAITS,
+      tablesOf: () => [name],
+      many: (claims, signal) => this.claimMany(claims, signal),
+    }
     this.firstSaves = writes((rows, hint) => insertionOf({ name, hint, rows }))
     this.swaps = writes((rows, hint) =>
       updateOf([{ name, hint, rows }], { isRepeatable: false, waits: false }),
@@ -46,6 +73,14 @@ export class MariadbRows {
 
   select(id: string, { needsPrimary, signal }: ReadContext): Promise<RawSave | undefined> {
     return needsPrimary ? this.borrower.queue.run(this.reads, id, signal) : this.table.readRaw(id, signal)
+  }
+
+  get canClaim(): boolean {
+    return this.recordsTable !== undefined && !this.lacksReturning
+  }
+
+  claim(claim: Claim, signal: AbortSignal): Promise<string | undefined> {
+    return this.borrower.queue.run(this.claims, claim, signal)
   }
 
   swap(swap: Swap, signal: AbortSignal): Promise<boolean> {
@@ -69,6 +104,26 @@ export class MariadbRows {
       rows.map(([id, bytes, mark]) => [id.toString(), { bytes, mark: mark?.toString() ?? null }]),
     )
     return ids.map((id) => ({ result: found.get(id) }))
+  }
+
+  private async claimMany(
+    claims: readonly Claim[],
+    signal: AbortSignal,
+  ): Promise<Outcome<string | undefined>[] | BatchFailure<string | undefined>> {
+    const { recordsTable, table } = this
+    try {
+      const rows = await table.run(signal, (execute, hint) => {
+        const { sql, values } = claimOf({ name: table.name, hint, rows: claims }, recordsTable!)
+        return execute<[Buffer, Buffer][]>(sql, values, { waits: false })
+      })
+      // Bytes that are not UTF-8 must fail as JSON, and not turn into other characters.
+      const states = new Map(rows.map(([id, bytes]) => [id.toString(), decodeText(bytes) ?? '']))
+      return claims.map(({ id }) => ({ result: states.get(id) }))
+    } catch (error) {
+      if ((error as { errno?: number })?.errno !== SYNTAX_ERROR) return classifyBatchError(error)
+      this.lacksReturning = true
+      return claims.map(() => ({ result: undefined }))
+    }
   }
 
   private async writeAll(

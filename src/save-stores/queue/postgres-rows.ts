@@ -8,6 +8,8 @@ import type { ReadContext } from '../save-slot.js'
 import { classifyBatchError, shortLockTimeoutSql } from './postgres-outcomes.js'
 import {
   type BatchFailure,
+  CLAIM_TRAITS,
+  type Claim,
   eachAlone,
   type Outcome,
   type Statement,
@@ -21,6 +23,7 @@ const UNREADABLE: ReadonlySet<unknown> = new Set(['42P01', '42501'])
 /** Reads and writes the rows of one table through the queue of its pool. */
 export class PostgresRows {
   private readonly reads: Statement<string, Row>
+  private readonly claims: Statement<Claim, string | undefined>
   private readonly firstSaves: Statement<Swap, boolean>
   private readonly swaps: Statement<Swap, boolean>
   /** Whether the table has the column types that the batched statements need. It is looked up at first, and after a rejection. */
@@ -43,6 +46,11 @@ export class PostgresRows {
       one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
       many: this.ifStandardSchema((ids, signal) => this.readMany(ids, signal)),
     }
+    this.claims = {
+      ...CLAIM_TRAITS,
+      tablesOf,
+      many: this.ifStandardSchema((claims, signal) => this.claimMany(claims, signal)),
+    }
     this.firstSaves = {
       ...ofSwaps,
       many: this.ifStandardSchema((swaps, signal) => this.insertMany(swaps, signal)),
@@ -62,6 +70,14 @@ export class PostgresRows {
     if (row.identity)
       context.foundIdentity?.({ place: this.records.placeIn(row.database!), text: row.identity })
     return row
+  }
+
+  get canClaim(): boolean {
+    return this.borrower.isPool && this.hasStandardSchema !== false
+  }
+
+  claim(claim: Claim, signal: AbortSignal): Promise<string | undefined> {
+    return this.borrower.queue.run(this.claims, claim, signal)
   }
 
   swap(swap: Swap, signal: AbortSignal): Promise<boolean> {
@@ -95,9 +111,7 @@ export class PostgresRows {
   private async readMany(ids: readonly string[], signal: AbortSignal): Promise<Outcome<Row>[]> {
     const { records, table } = this
     const { knownTable } = records
-    const identity = knownTable
-      ? `(SELECT identity::text FROM ${knownTable} WHERE id = ${ROW_OF_RECORD.identity})`
-      : 'NULL'
+    const identity = knownTable ? identityIn(knownTable) : 'NULL'
     const text = `SELECT ${table.columnsOfRead}, current_database()::text AS database, ${identity} AS identity
       FROM (VALUES ${ids.map((_, at) => `(${at}, $${at + 1})`)}) AS wanted (silo_at, silo_id)
       LEFT JOIN ${table.name} ON id = silo_id ORDER BY silo_at`
@@ -111,6 +125,32 @@ export class PostgresRows {
       records.knownTable = undefined
       return this.readMany(ids, signal)
     }
+  }
+
+  /** Swaps several marks, and returns the states under them. It skips locked rows. */
+  private async claimMany(
+    claims: readonly Claim[],
+    signal: AbortSignal,
+  ): Promise<Outcome<string | undefined>[]> {
+    const { records, table } = this
+    if (!records.knownTable) return eachAlone(claims)
+    const names = claims.flatMap(({ expected, id, identity, mark }) => [id, expected, mark, identity])
+    const due = claims.map((_, at) => `(${at}, ${[1, 2, 3, 4].map((column) => `$${4 * at + column}`)})`)
+    const text = `WITH silo_due (at, id, expected, mark, identity) AS (VALUES ${due}),
+      silo_claimed AS (UPDATE ${table.name} AS stored SET mark = due.mark FROM silo_due AS due
+        WHERE ${this.matchesUnlocked()} AND due.identity = ${identityIn(records.knownTable)} ${DURABLY}, due.at, stored.state)
+      SELECT state FROM silo_due LEFT JOIN silo_claimed USING (at) ORDER BY at`
+    const rows = await table.run({ text, names }, signal)
+    // Without its key, a table may have an id twice.
+    if (rows.length !== claims.length) throw table.keylessError()
+    return rows.map(({ state }) => ({ result: state ?? undefined }))
+  }
+
+  /** The condition under which a row of `silo_due` replaces a stored one. */
+  private matchesUnlocked(): string {
+    const unlocked = `SELECT id FROM ${this.table.name} WHERE id = ANY (ARRAY(SELECT id FROM silo_due)) FOR NO KEY UPDATE SKIP LOCKED`
+    return `stored.id = due.id AND stored.mark = due.expected AND stored.id = ANY (ARRAY(${unlocked}))
+      AND ${shortLockTimeoutSql(this.borrower)}`
   }
 
   /** Inserts several first saves. An existing row may lack a mark and be replaceable, so its call is repeated alone. */
@@ -130,13 +170,10 @@ export class PostgresRows {
    * another server.
    */
   private async updateMany(swaps: readonly Swap[], signal: AbortSignal): Promise<Outcome<boolean>[]> {
-    const { name } = this.table
-    const unlocked = `SELECT id FROM ${name} WHERE id = ANY (ARRAY(SELECT id FROM silo_due)) FOR NO KEY UPDATE SKIP LOCKED`
     const rows = await this.write(
       swaps,
-      `silo_written AS (UPDATE ${name} AS stored SET mark = due.mark, state = due.state FROM silo_due AS due
-        WHERE stored.id = due.id AND stored.mark = due.expected AND stored.id = ANY (ARRAY(${unlocked}))
-        AND ${shortLockTimeoutSql(this.borrower)} ${DURABLY}, due.id)`,
+      `silo_written AS (UPDATE ${this.table.name} AS stored SET mark = due.mark, state = due.state FROM silo_due AS due
+        WHERE ${this.matchesUnlocked()} ${DURABLY}, due.id)`,
       signal,
     )
     return rows.map(({ matched, written }) =>
@@ -165,4 +202,8 @@ export class PostgresRows {
       FROM silo_due AS due ORDER BY at`
     return this.table.run({ text, names, values: swaps.map(({ json }) => toAsciiJson(json)) }, signal)
   }
+}
+
+function identityIn(recordsTable: string): string {
+  return `(SELECT identity::text FROM ${recordsTable} WHERE id = ${ROW_OF_RECORD.identity})`
 }

@@ -40,6 +40,17 @@ export const SWAP_TRAITS = {
   bytesOf: ({ json }: Swap) => Buffer.byteLength(json),
 }
 
+/** The compare-and-swap of one row's mark, in the store with that identity. */
+export interface Claim extends Omit<Swap, 'json'> {
+  readonly identity: string
+}
+
+/** A claim that cannot be batched, or would have to wait, is not made. Its login reads and writes instead. */
+export const CLAIM_TRAITS = {
+  rowsOf: ({ id }: Claim) => [id],
+  one: async () => undefined,
+}
+
 export function eachAlone(calls: readonly unknown[]): 'alone'[] {
   return calls.map(() => 'alone')
 }

@@ -16,6 +16,8 @@ export const MAX_OPENINGS = 32
 export const MAX_CLOCK_STEP_MS = 5 * 60_000
 const VERSION = '1'
 const TAG_DIGITS = 6
+/** Stands for the replica and the process of a session that has stored nothing but its mark. */
+export const UNKNOWN_TAG = '0'.repeat(TAG_DIGITS)
 const ENTRY =
   /^([\w.-]{1,64}):([0-9a-f]{6}):([0-9a-f]{6}):([0-9a-z]{1,10}):([0-9a-z]{1,10}):([0-9a-z]{0,10})$/
 
@@ -68,6 +70,24 @@ export function withLogin(before: Openings | undefined, login: Login): Openings 
     untilMs: undefined,
   }
   return { id, entries: [...entries.filter((entry) => entry !== own), opening].slice(-MAX_OPENINGS) }
+}
+
+/**
+ * Completes the list of an open save. If that ends with a logout, a session of `serverId` may have claimed the save since, and
+ * moved items. A last save that could not be clean looks the same, and merely gets an opening too many.
+ */
+export function withClaim(listed: Openings, serverId: string): Openings {
+  const { number, untilMs } = listed.entries.at(-1)!
+  if (untilMs === undefined) return listed
+  const opening = {
+    serverId,
+    replica: UNKNOWN_TAG,
+    process: UNKNOWN_TAG,
+    number: number + 1,
+    sinceMs: wholeMs(untilMs - MAX_CLOCK_STEP_MS),
+    untilMs: undefined,
+  }
+  return { id: listed.id, entries: [...listed.entries, opening].slice(-MAX_OPENINGS) }
 }
 
 /**

@@ -7,7 +7,7 @@
  */
 
 import { InvalidArgumentError, SaveDamagedError, SaveTooNewError } from '../../base/model/errors.js'
-import { type Openings, parseOpenings } from './openings.js'
+import { type Openings, parseOpenings, withClaim } from './openings.js'
 import { parseSaveMark, type SaveMark } from './save-mark.js'
 
 /** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
@@ -168,6 +168,24 @@ export function requireReadable(stored: unknown, scope: string, game: GameVersio
 
 export function openingsOf(stored: unknown): Openings | undefined {
   return isEnvelope(stored) ? parseOpenings(stored.openedBy) : undefined
+}
+
+/** As `openingsOf`, with the session that has only claimed the save, and so is not in its list. */
+export function openingsOfSave({
+  mark,
+  state,
+}: {
+  readonly mark: SaveMark | undefined
+  readonly state: unknown
+}): Openings | undefined {
+  const listed = openingsOf(state)
+  return listed && mark?.isClean === false ? withClaim(listed, mark.owner) : listed
+}
+
+/** The JSON of an envelope without its `SupportFacts`, which every login changes. */
+export function contentsOf(stored: unknown): string {
+  const none = { dealsSince: undefined, identityComponent: undefined, openedBy: undefined }
+  return JSON.stringify(isEnvelope(stored) ? { ...stored, ...none } : stored)
 }
 
 export function dealsSinceOf(stored: unknown): number | undefined {

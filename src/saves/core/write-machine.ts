@@ -57,6 +57,7 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
         request: { ...event, wasStalled: doubt?.isStalled === true },
         logout: event.isLast ? withNewAttempt(logout, nowMs) : logout,
       })
+    case 'claimed':
     case 'stored-in-cut':
       assertInvariant(doubt === undefined, 'U13', 'a cut must follow the earlier writes of its members')
       return { state: { ...state, saved: event.save.mark, unproven: undefined }, stored: event.save }

@@ -60,7 +60,7 @@ export interface LoadedSave {
   readonly isTakeOver: boolean
 }
 
-interface LoadingGame
+export interface LoadingGame
   extends Pick<GameCallbacks, 'read' | 'stopped'>,
     Partial<Pick<GameCallbacks, 'stores'>> {
   /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
@@ -177,7 +177,7 @@ export class SaveLoader {
 
   private async read(): Promise<StoredSave<unknown> | undefined> {
     this.requireWanted()
-    // Reading has no side effects, so an abort need not wait for a store that hangs.
+    // An abort need not wait for a store that hangs, since no move follows a claim that takes effect late.
     const { signal = this.game.stopped } = this.options
     return this.parts.storeLimiter
       .take(() => this.game.read(signal), signal)

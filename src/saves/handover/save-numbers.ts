@@ -2,8 +2,9 @@
  * Tells every server how many sessions each save has had, so that any of them can tell an older copy (invariant U20). A save's *number* counts the
  * sessions of one *line*, which begins with the first of them, and again whenever an older copy has been accepted.
  *
- *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save]
+ *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save, …logout]
  *
+ * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim.
  * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
  */
 
@@ -11,12 +12,19 @@ import { contentHash } from '../../base/util/content-hash.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
-import { NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
+import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
+import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
 const MAX_NUMBERED_SAVES = 500_000
 const MINUTE_MS = 60_000
+
+/** The clean last save of a session, which may not be stored yet. */
+interface Logout {
+  readonly mark: SaveMark
+  readonly gameVersion: number
+}
 
 export class SaveNumbers {
   private hasWarned = false
@@ -50,18 +58,45 @@ export class SaveNumbers {
     host.groupOf(shared)
   }
 
+  /** Adds the logout to the number that this replica has recorded for its session. */
+  recordLogout({ gameVersion, mark }: Logout): void {
+    const { host, partition } = this.parts
+    const { scope } = mark.checkpoint
+    const recorded = this.ownValueOf(scope)
+    if (!recorded || !host.isWritable) return
+    const shared = partition(SHARED_PARTITION)!
+    const entry = shared.table.entry(shared.table.namespace(CellKind.saveNumber, ''), keyOf(scope))
+    const [expiresAtMs, line, number, minute, replica] = recorded
+    const unnamed = mark.text.slice(0, -scope.length)
+    shared.own.setObject(entry, [expiresAtMs, line!, number!, minute!, replica!, unnamed, gameVersion])
+    host.groupOf(shared)
+  }
+
+  /** The logout of the latest session that this server has heard of, if that has ended. */
+  lastLogout(scope: string): Logout | undefined {
+    const recorded = this.of(scope)
+    const [latest] = this.valuesOf(scope)
+      .filter((value) => !isBehind(numberIn(value), recorded))
+      .sort((one, other) => (other[3] as number) - (one[3] as number))
+    const [unnamed, gameVersion] = latest?.slice(5) ?? []
+    const mark = typeof unnamed === 'string' ? parseSaveMark(unnamed + scope) : undefined
+    return mark?.isClean ? { mark, gameVersion: gameVersion as number } : undefined
+  }
+
   /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */
   of(scope: string): SaveNumber[] {
     const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
-    return this.valuesOf(scope).flatMap(([, line, number, minute]) =>
-      (minute as number) > oldest ? { line: line as string, number: number as number } : [],
-    )
+    return this.valuesOf(scope).flatMap((value) => ((value[3] as number) > oldest ? numberIn(value) : []))
   }
 
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
   wasStoredHere(scope: string): boolean {
+    return this.ownValueOf(scope) !== undefined
+  }
+
+  private ownValueOf(scope: string): ObjectValue | undefined {
     const own = namespaceOf(this.parts.partition(SHARED_PARTITION)!.ownReplica.replica)
-    return this.valuesOf(scope).some((value) => value[4] === own)
+    return this.valuesOf(scope).find((value) => value[4] === own)
   }
 
   private valuesOf(scope: string): ObjectValue[] {
@@ -71,6 +106,10 @@ export class SaveNumbers {
     const stored = [...table.cellsOf(entry)].map((row) => table.objectValue(row))
     return [own.pendingObject(entry), ...stored].filter((value) => value !== undefined)
   }
+}
+
+function numberIn([, line, number]: ObjectValue): SaveNumber {
+  return { line: line as string, number: number as number }
 }
 
 /** The cell outlasts an erased player, so it must not name one. */

@@ -4,7 +4,13 @@ import { armLimit } from '../../base/util/deadline.js'
 import { termsOf } from '../core/game-terms.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { OpenedStore } from '../core/store-uses.js'
-import type { CheckedSaveOptions, LoginReadContext, SaveCallContext, StoredSave } from '../save-options.js'
+import type {
+  CheckedSaveOptions,
+  LoginReadContext,
+  MarkSwap,
+  SaveCallContext,
+  StoredSave,
+} from '../save-options.js'
 
 export type SwapMark = (state: unknown, from: SaveMark, to: SaveMark, aborted: AbortSignal) => Promise<void>
 
@@ -32,20 +38,41 @@ export class GameCallbacks {
   private async readFirst(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
     const stores: OpenedStore[] = []
     const stored = await this.readWith({ identified: (label) => void stores.push(label) }, signal)
-    await this.admit(stores, signal)
-    this.stores = stores
+    await this.admitOnce(stores, signal)
     return stored
   }
 
-  /** Only a save that was fetched and cannot be parsed counts as damaged. A store that fails says nothing about its save. */
-  private async readWith(
-    more: LoginReadContext,
+  /** Resolves to undefined if the claim has had no effect. The caller has the stores admitted. @throws SaveCallbackError */
+  async claim(
+    swap: MarkSwap,
     signal?: AbortSignal,
-  ): Promise<StoredSave<unknown> | undefined> {
+  ): Promise<{ json: string; stores: readonly OpenedStore[] } | undefined> {
+    const stores: OpenedStore[] = []
+    const identified = (label: OpenedStore) => void stores.push(label)
+    const json = await this.fetch((context) => this.options.claim!(swap, { ...context, identified }), signal)
+    return json === undefined ? undefined : { json, stores }
+  }
+
+  /** @throws SaveCallbackError, SaveStoreForeignError, SaveStoreReplacedError */
+  async admitOnce(stores: readonly OpenedStore[], signal?: AbortSignal): Promise<void> {
+    if (this.stores) return
+    await this.admit(stores, signal)
+    this.stores = stores
+  }
+
+  private readWith(more: LoginReadContext, signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
+    return this.fetch((context) => this.options.read({ ...context, ...more }), signal)
+  }
+
+  /** Only a save that was fetched and cannot be parsed counts as damaged. A store that fails says nothing about its save. */
+  private async fetch<Result>(
+    call: (context: SaveCallContext) => Result | Promise<Result>,
+    signal?: AbortSignal,
+  ): Promise<Result> {
     const { options, scope } = this
     const read = async (context: SaveCallContext) => {
       try {
-        return await options.read({ ...context, ...more })
+        return await call(context)
       } catch (cause) {
         if (cause instanceof SaveDamagedError) throw cause
         const detail = `${termsOf(options).read} failed with ${String(cause)}`

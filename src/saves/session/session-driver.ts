@@ -50,6 +50,7 @@ import { LastingServerWait } from '../writing/lasting-server-wait.js'
 import type { SaveOutage } from '../writing/save-outage.js'
 import { RETRY_MS, type SaveLag, SaveSchedule, type ScheduledSession } from '../writing/save-schedule.js'
 import { type CapturedSave, SaveWriter, type WritingSession } from '../writing/save-writer.js'
+import { ClosedClaim } from './closed-claim.js'
 import { GameCallbacks } from './game-callbacks.js'
 import { MarkWait } from './mark-wait.js'
 import { SaveCaptures } from './save-captures.js'
@@ -97,6 +98,7 @@ export class SessionDriver
   readonly inventory: SessionInventory
   readonly policy: SavePolicy
   readonly game: GameCallbacks
+  readonly closedClaim: ClosedClaim
   readonly snapshots: SessionSnapshots
   readonly captures: SaveCaptures
   readonly queue: SaveQueue
@@ -147,6 +149,7 @@ export class SessionDriver
       events.stopped,
       (stores, signal = events.stopped) => parts.admission.admitLogin(key, stores, { ...options, signal }),
     )
+    this.closedClaim = new ClosedClaim(parts, this)
     this.writer = new SaveWriter(parts, this, this.game, options, this.policy)
     this.lastingServer =
       parts.heldByLasting && new LastingServerWait(parts.heldByLasting, () => this.requireNotEnded())
@@ -220,15 +223,15 @@ export class SessionDriver
     return this.stalledError?.message ?? 'it is writing the last save of its session'
   }
 
-  /** Loads the save, hands it to the game and writes a first save. @throws as `Saves.open` */
+  /** Loads the save, hands it to the game and sees to a first save. @throws as `Saves.open` */
   async open(untilMs: number): Promise<LoadedSave> {
     const { key, options, parts } = this
     this.markWait.loginUntilMs = untilMs
     // A server that could not save must not take the save away from one that can.
     if (this.lastingServer) await this.lastingServer.require(options.signal)
-    const loaded = await new SessionLogin(parts, this.channel, this, options).run(untilMs)
+    const { isSaved, loaded } = await this.load(untilMs)
     // The scope stays fenced until the stored save names this server as its owner.
-    await this.queue.write()
+    if (!isSaved) await this.queue.write()
     this.step('saved')
     if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
     // Servers that each have saves of their own may have begun with copies of one.
@@ -240,6 +243,18 @@ export class SessionDriver
     await this.inherited.reconcile(loaded.isTakeOver ? loaded.mark : undefined)
     this.signal.throwIfAborted()
     return loaded
+  }
+
+  private async load(untilMs: number): Promise<{ loaded: LoadedSave; isSaved: boolean }> {
+    const { closedClaim, options } = this
+    try {
+      const loaded = await new SessionLogin(this.parts, this.channel, this, options).run(untilMs)
+      return { loaded, isSaved: closedClaim.confirm() }
+    } catch (error) {
+      // A game that has refused the state finds the save as it was. Any other claim is given back while the session drains.
+      if (closedClaim.isStored && !options.signal?.aborted) await closedClaim.giveBack()
+      throw error
+    }
   }
 
   undoByTake(insertion: LostInsertion): Promise<void> {
@@ -531,6 +546,8 @@ export class SessionDriver
   /** Lets other sessions have the scope, at once unless a callback may still replace the save or the live state. */
   private async releaseScope(): Promise<void> {
     const { stopped } = this.events
+    const givingBack = this.closedClaim.giveBack()
+    if (givingBack) await givingBack
     // A late `apply` is harmless in a lent session, whose state the game never uses, and under `startServer`, which
     // hands it out only after a successful login.
     const isApplying = () => this.game.isApplying && !this.isLent && !this.options.isDescribed

@@ -16,6 +16,7 @@ import type { SaveCorrection } from '../core/save-correction.js'
 import {
   gameVersionOf,
   openingsOf,
+  openingsOfSave,
   type SaveDebt,
   takeOverFactsOf,
   unwrapState,
@@ -27,7 +28,7 @@ import { requireFirstSpelling } from '../core/spellings.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
-import { type LoadedSave, requireNotAborted, SaveLoader } from '../handover/save-loader.js'
+import { type LoadedSave, type LoadingGame, requireNotAborted, SaveLoader } from '../handover/save-loader.js'
 import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions, SaveApplyContext } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
@@ -52,6 +53,7 @@ export interface OpeningSession {
   readonly signal: AbortSignal
   readonly state: SessionState
   readonly game: GameCallbacks
+  readonly closedClaim: Pick<GameCallbacks, 'read'>
   readonly inherited: InheritedMarks
   readonly inventory: SessionInventory
   readonly snapshots: SessionSnapshots
@@ -106,12 +108,13 @@ export class SessionLogin {
         )
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
-      const loader = new SaveLoader(parts, channel, key, game, { ...options, signal }, untilMs + waitedMs)
+      const store = this.claimingStore()
+      const loader = new SaveLoader(parts, channel, key, store, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
         // A number that arrives during the read may be that of a save which was stored after it.
         const recorded = options.onlyMeshStore ? parts.numbers.of(key) : []
         const loaded = await loader.load()
-        if (loaded.mark && isBehind(numberOfOpenings(openingsOf(loaded.state)), recorded))
+        if (loaded.mark && isBehind(numberOfOpenings(openingsOfSave(loaded)), recorded))
           parts.outdated.replaced(loaded.mark)
         // The save is probably in another store. A first one here would free the moves that it lacks.
         if (options.isLent && !loaded.mark)
@@ -140,6 +143,19 @@ export class SessionLogin {
       throw error
     } finally {
       release()
+    }
+  }
+
+  /** The game's store, whose reads claim a closed save where they can. */
+  private claimingStore(): LoadingGame {
+    const { closedClaim, game } = this.session
+    return {
+      read: (signal) => closedClaim.read(signal),
+      stopped: game.stopped,
+      swapMark: game.swapMark,
+      get stores() {
+        return game.stores
+      },
     }
   }
 

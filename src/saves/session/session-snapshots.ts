@@ -142,8 +142,16 @@ export class SessionSnapshots {
   /** @throws as `beginMark` */
   mark({ holdings, isClean, json, moment }: Snapshot): Capture {
     const save = this.marked(JSON.parse(json), isClean)
+    if (isClean) this.announceLogout(save.mark)
     this.unconfirmed = [...this.unconfirmed.slice(1 - MAX_UNCONFIRMED), { holdings, mark: save.mark }]
     return { ...save, json, holdings, moment }
+  }
+
+  /** Lets the next login claim the save. One that carries marks needs their handover first. */
+  private announceLogout(mark: SaveMark): void {
+    if (!this.options.claim || this.session.inherited.carried.length > 0) return
+    this.parts.numbers.recordLogout({ mark, gameVersion: this.version ?? 0 })
+    this.parts.spreadMoves()
   }
 
   /** As `mark`, without the journal. */

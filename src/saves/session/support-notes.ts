@@ -6,7 +6,7 @@ import {
   withLogin,
   withLogout,
 } from '../core/openings.js'
-import { dealsSinceOf, openingsOf, type SupportFacts } from '../core/save-envelope.js'
+import { dealsSinceOf, openingsOfSave, type SupportFacts } from '../core/save-envelope.js'
 import { numberOfOpenings, type SaveNumber } from '../core/save-number.js'
 import type { LoadedSave } from '../handover/save-loader.js'
 import type { SaveParts } from '../save-parts.js'
@@ -48,7 +48,7 @@ export class SupportNotes {
   loaded({ mark, state }: LoadedSave): void {
     const { host, outdated, recorder, replica, serverId } = this.parts
     // An older copy of a save knows nothing of the sessions that have followed it.
-    const before = mark && outdated.has(mark) ? undefined : openingsOf(state)
+    const before = mark && outdated.has(mark) ? undefined : openingsOfSave({ mark, state })
     const { clock } = host.environment
     const login = { serverId, replica: replica(), session: this.session, nowMs: clock.wallMs() }
     this.start = { before, login }

@@ -21,7 +21,7 @@ import {
   type Verdict,
 } from '../core/store-admission.js'
 import { describeUnidentified, REMEDY_OF_UNIDENTIFIED, type StoreRefusal } from '../core/store-refusals.js'
-import type { OpenedStore, SaveKind } from '../core/store-uses.js'
+import type { OpenedStore, SaveKind, StoreLabel } from '../core/store-uses.js'
 import { type KnownStores, REPLACED_STORES_FEATURE } from './known-stores.js'
 
 const FORMER_READ_MS = 1_000
@@ -56,6 +56,8 @@ export class StoreAdmission {
   /** The runs of steps that are under way, by kind and store. Each belongs to one load. */
   private readonly inquiries = new Map<string, Promise<StepResults>>()
   private readonly admitted = new Set<SaveKind>()
+  /** By kind, the latest load that was admitted. */
+  private readonly lastAdmitted = new Map<SaveKind, Load>()
   private readonly warnedOfUnidentified = new Set<SaveKind>()
   private hasAwaitedGroup = false
   private hasAwaitedRecords = false
@@ -111,6 +113,7 @@ export class StoreAdmission {
       const next = this.judge(load, results)
       if (typeof next === 'object') {
         this.conclude(scope, load, results, next)
+        if (onlyMeshStore) this.lastAdmitted.set(load.holds, load)
         return this.reportLeftBehind(scope, labels)
       }
       const inquiry: Promise<StepResults> = this.inquire(load, results, wait).finally(() =>
@@ -119,6 +122,20 @@ export class StoreAdmission {
       this.inquiries.set(key, inquiry)
       results = await inquiry
     }
+  }
+
+  /** The store of the latest login of this kind, if that has an identity and would be admitted again without any inquiry. */
+  admittedStore(scope: string): StoreLabel | undefined {
+    const last = this.lastAdmitted.get(kindOf(scope))
+    const store = last?.labels.at(-1)
+    if (!last || !store?.identity) return undefined
+    const next = this.judge({ ...last, labels: [store] }, {})
+    return typeof next === 'object' && next.kind === 'admit' ? store : undefined
+  }
+
+  /** Leaves `admittedStore` undefined until the next login has read its save. */
+  forgetAdmitted(scope: string): void {
+    this.lastAdmitted.delete(kindOf(scope))
   }
 
   /** Judges by what is known already, as for a session that is open. @throws SaveStoreForeignError, SaveStoreReplacedError */

@@ -38,9 +38,9 @@ export interface CapturedSave {
   readonly mark: SaveMark
   /** The reconciliations that this save contains, and the stored one may lack. */
   readonly outcomes: readonly FinishedHandover[]
-  /** Undefined for the claim of a take-over. */
+  /** Undefined for a claim whose state the game does not have. */
   readonly holdings?: Holdings | undefined
-  /** Undefined for the claim of a take-over, which stores the state that it has loaded. */
+  /** Undefined for a claim, which stores the state that it has loaded. */
   readonly moment?: SaveMoment
   /** Set if the save was made without the journal; see `../session/stand-ins.ts`. */
   readonly isStandIn?: true

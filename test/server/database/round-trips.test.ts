@@ -39,7 +39,7 @@ async function storesOn(t: Test, server: string) {
   return { url, relay, players, write, pairsOf }
 }
 
-async function check(t: Test, server: string, tripsOfLogin: number) {
+async function check(t: Test, server: string, tripsOfLogin: { first: number; later: number }) {
   await t.test('calls of one turn share a round trip', async (t) => {
     const { pairsOf, players, relay, write } = await storesOn(t, server)
     const tripsOfAll = (call: (id: string) => Promise<unknown>) =>
@@ -139,7 +139,18 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
     const relay = await FaultyRelay.before(url)
     t.teardown(() => relay.close())
     const lobby = await start('lobby', { saves: relay.url, savesConnections: 2 })
-    t.equal(await tripsOf(relay, async (round) => () => lobby.logIn(`p${round}`)), tripsOfLogin)
+    t.equal(await tripsOf(relay, async (round) => () => lobby.logIn(`p${round}`)), tripsOfLogin.first)
+    for (const load of ['logIn', 'loadChunk'] as const) {
+      let { session } = await lobby[load]('bob')
+      const ofReturn = await tripsOf(relay, async () => {
+        await session.close()
+        await lobby.players.earlier('ann')
+        return async () => {
+          session = (await lobby[load]('bob')).session
+        }
+      })
+      t.equal(ofReturn, tripsOfLogin.later, load)
+    }
     const ofLogout = await tripsOf(relay, async () => {
       const { session } = await lobby.logIn('ann')
       await lobby.players.earlier('ann')
@@ -154,9 +165,9 @@ async function check(t: Test, server: string, tripsOfLogin: number) {
   })
 }
 
-t.test('PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL, 2))
-t.test('MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL, 3))
-t.test('MySQL', { skip: withoutMysql }, async (t) => check(t, await startMysql(t), 3))
+t.test('PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL, { first: 2, later: 1 }))
+t.test('MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL, { first: 3, later: 1 }))
+t.test('MySQL', { skip: withoutMysql }, async (t) => check(t, await startMysql(t), { first: 3, later: 3 }))
 
 t.test('locked rows of a table with jsonb hold up no others', { skip: withoutPostgres }, async (t) => {
   const { url, write } = await storesOn(t, SHARED_URL)
