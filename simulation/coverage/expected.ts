@@ -210,6 +210,7 @@ export const EXPECTED = {
     departure: 'must occur',
     retirement: 'must occur',
   },
+  claims: { stored: 'must occur', missed: 'must occur', 'given back': 'must occur' },
   'lost disk': { retirement: 'must occur', 'return under its name': 'must occur' },
   rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {
@@ -400,6 +401,7 @@ export const EXPECTED = {
     U15: 'must occur',
     U17: 'must occur',
     U18: 'must occur',
+    U21: 'must occur',
     U7: 'must occur',
     U8: 'must occur',
     U9: 'must occur',

@@ -6,6 +6,7 @@ import { beatMutants } from './beats.js'
 import { botchedDealMutants } from './botched-deals.js'
 import { checkpointMutants } from './checkpoints.js'
 import { chestMutants } from './chests.js'
+import { claimMutants } from './claims.js'
 import { containerMutants } from './containers.js'
 import { dealMutants } from './deals.js'
 import { definitionMutants } from './definitions.js'
@@ -85,6 +86,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...checkpointMutants,
   ...saveMutants,
   ...takeOverMutants,
+  ...claimMutants,
   ...lostDiskMutants,
   ...backupMutants,
   ...dealMutants,

@@ -14,7 +14,7 @@ export const TRAVELLERS_DEN = { storage: 'den', world: 'nether' } as const
 /** A player who moves between servers. The save lies in a store that all servers share and that never loses it. */
 export interface Traveller {
   readonly scope: { readonly player: string }
-  /** The state is an envelope around the number of items in the inventory. */
+  /** The state is an envelope around the number of items in the inventory, or around an object with those `items`. */
   stored: StoredSave<unknown> | undefined
   /** The option of most of the traveller's sessions. The others stand for servers that have turned take-over off. */
   readonly takeOverAfterMs: number | undefined
@@ -30,7 +30,8 @@ export interface Traveller {
 /** The items in a traveller's stored save, and the sum of its debts. */
 export function savedItems({ scope, stored }: Traveller): { items: number; owed: number } {
   const { debts, state } = unwrapState(stored?.state ?? STARTING_ITEMS, `player:${scope.player}`)
-  return { items: state as number, owed: debts.reduce((sum, { amount }) => sum + Number(amount), 0) }
+  const items = typeof state === 'number' ? state : (state as { items: number }).items
+  return { items, owed: debts.reduce((sum, { amount }) => sum + Number(amount), 0) }
 }
 
 const travellers = new WeakMap<Run, Traveller[]>()

@@ -105,6 +105,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
       random.fork('renames').chance(0.5) ? forFreeing(strong(options, random)) : options,
   },
   joins: { servers: JOINS_SERVERS, adjust: using('joins', forJoins) },
+  logins: ofSaves,
   'keeper-retirement': {
     servers: MEMBERSHIP_SERVERS,
     adjust: steps(strong, forMembership, using('keepers', forKeeperRetirement)),

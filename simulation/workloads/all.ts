@@ -31,6 +31,7 @@ import { keeperUpkeep } from './keeper-upkeep.js'
 import { lastHolderHunt } from './last-holder-hunt.js'
 import { leaderHunt } from './leader-hunt.js'
 import { lockHunt } from './lock-hunt.js'
+import { logins } from './logins/logins.js'
 import { longLives } from './long-lives.js'
 import { lostDiskHunt } from './lost-disk-hunt.js'
 import { membership } from './membership.js'
@@ -122,6 +123,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     saves,
     takeOvers,
     fair,
+    logins,
     claimedSaves,
     engines,
     renamedSaves,

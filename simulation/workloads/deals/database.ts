@@ -126,6 +126,14 @@ export class Database {
           if (matches) this.commit(line, [{ ...save, address }])
           return matches
         }),
+      claim: ({ expected, mark, store }) =>
+        line.send(() => {
+          const found = row()
+          if (found?.mark !== expected || this.records.get(`${address.table} identity`) !== store.identity)
+            return undefined
+          this.commit(line, [{ json: found.json, mark, address }])
+          return found.json
+        }),
       remove: (expected) => line.send(() => row()?.mark === expected && this.rows.delete(address.id)),
     }
   }

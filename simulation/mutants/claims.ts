@@ -1,0 +1,88 @@
+import { openingsOf } from '../../src/saves/core/save-envelope.js'
+import type { SaveMark } from '../../src/saves/core/save-mark.js'
+import { SaveLoader } from '../../src/saves/handover/save-loader.js'
+import { ClosedClaim } from '../../src/saves/session/closed-claim.js'
+import type { SessionDriver } from '../../src/saves/session/session-driver.js'
+import type { Mutant } from './mutant.js'
+
+/** The private members that the mutants replace or read. */
+interface Internals {
+  readonly session: SessionDriver
+  claimable(): SaveMark | undefined
+  secure(): Promise<void>
+  takeOutOfStore(claim: { readonly loaded?: object }, signal: AbortSignal): Promise<boolean>
+}
+
+const internals = ClosedClaim.prototype as unknown as Internals
+const common = { invariant: 'U21', alsoInvariants: ['U2'], workload: 'logins', withinSeeds: 40 } as const
+
+/** Logins that claim a closed save without one of the conditions for that. */
+export const claimMutants: readonly Mutant[] = [
+  {
+    ...common,
+    invariant: 'U7',
+    name: 'a-claim-is-sent-ahead-of-its-mark',
+    apply: (run) => run.override(internals, 'secure', () => async () => undefined),
+  },
+  {
+    ...common,
+    name: 'a-claim-expects-a-replaced-logout',
+    apply(run) {
+      const first = new Map<string, SaveMark | undefined>()
+      run.override(internals, 'claimable', (claimable) => {
+        return function (this: Internals) {
+          const closed = claimable.call(this)
+          first.set(this.session.key, first.get(this.session.key) ?? closed)
+          return closed && first.get(this.session.key)
+        }
+      })
+    },
+  },
+  {
+    ...common,
+    name: 'an-unanswered-claim-is-forgotten',
+    apply: (run) =>
+      run.override(internals, 'takeOutOfStore', (takeOut) => {
+        return async function (this: Internals, claim, signal) {
+          return !claim.loaded || takeOut.call(this, claim, signal)
+        }
+      }),
+  },
+  {
+    ...common,
+    withinSeeds: 120,
+    name: 'a-claim-is-forgotten-although-giving-it-back-has-failed',
+    apply: (run) =>
+      run.override(internals, 'takeOutOfStore', (takeOut) => {
+        return async function (this: Internals, claim, signal) {
+          await Promise.allSettled([takeOut.call(this, claim, signal)])
+          return true
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-claim-stands-for-a-changed-state',
+    apply: (run) =>
+      run.override(ClosedClaim.prototype, 'confirm', (confirm) => {
+        return function (this: ClosedClaim) {
+          const { isStored } = this
+          return confirm.call(this) || isStored
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-claim-does-not-count-as-a-session',
+    apply: (run) =>
+      run.override(SaveLoader.prototype, 'load', (load) => {
+        return async function (this: SaveLoader) {
+          const loaded = await load.call(this)
+          if (loaded.mark?.isClean !== false || !openingsOf(loaded.state)) return loaded
+          // Without the time of its logout, the last opening is taken for that of the open mark.
+          const state = loaded.state as { openedBy: string }
+          return { ...loaded, state: { ...state, openedBy: state.openedBy.replace(/[^:]*$/, '') } }
+        }
+      }),
+  },
+]
