@@ -100,7 +100,7 @@ async function play(
   return played
 }
 
-async function visit({ isMesh, serverIn }: Network, number: number, played: Played): Promise<void> {
+async function visit({ serverIn }: Network, number: number, played: Played): Promise<void> {
   const [player, vault] = [`player-${number}`, `vault:${number}`]
   let region = REGIONS[number % REGIONS.length]!
   const note = (step: string, ms: number | undefined) => {
@@ -141,9 +141,8 @@ async function visit({ isMesh, serverIn }: Network, number: number, played: Play
   }
   await note('logout', await ask('logOut'))
   await note('login', await ask('logIn'))
-  // On the mesh the new login ends the old session, as behind a game's proxy.
-  const leavingMs = isMesh ? 0 : await ask('logOut')
+  const leavingMs = await ask('logOut')
   region = REGIONS[(number + 1) % REGIONS.length]!
-  await note('arrival from another region', leavingMs + (await ask('logIn')))
+  await note('logout elsewhere, then login', leavingMs + (await ask('logIn')))
   await note('logout', await ask('logOut'))
 }

@@ -10,7 +10,6 @@ export const HOME: Region = 'us'
 const POSTGRES_PORT = 5432
 
 export interface Network extends AsyncDisposable {
-  readonly isMesh: boolean
   serverIn(region: Region): Child<RegionServer>
 }
 
@@ -49,7 +48,6 @@ export async function startNetwork(
   })
   const servers = await Promise.all(starts)
   return {
-    isMesh,
     serverIn: (region) => servers[keepers.length + REGIONS.indexOf(region)]!,
     [Symbol.asyncDispose]: async () => void (await Promise.all(servers.map((server) => server.stop()))),
   }
