@@ -22,13 +22,13 @@ public final class Host {
     private static final Duration PATIENCE = Duration.ofMinutes(2);
     private static final TickExecutor GAME = new TickExecutor();
     private static final Item COAL = Item.of("coal");
+    private static InventorySession chest;
 
     /** A chest whose save is its stamp. */
     private record EmptyChest(Path file) implements Inventory {
-        String open(SiloMeshClient mesh) throws Exception {
+        InventorySession open(SiloMeshClient mesh) throws IOException {
             String stamp = Files.exists(file) ? Files.readString(file) : null;
-            InventorySession session = InventorySession.builder(mesh, Scope.world("chest")).saveAlone().open(stamp, this);
-            return GAME.await(session.ready().handle((ready, failure) -> failure == null ? "open" : "" + failure), PATIENCE);
+            return InventorySession.builder(mesh, Scope.world("chest")).saveAlone().open(stamp, this);
         }
 
         @Override
@@ -92,7 +92,8 @@ public final class Host {
 
     private static String answer(String line, EmbeddedNode node, SiloMeshClient mesh) throws Exception {
         if (line.startsWith("open ")) {
-            return new EmptyChest(Path.of(line.substring("open ".length()))).open(mesh);
+            chest = new EmptyChest(Path.of(line.substring("open ".length()))).open(mesh);
+            return "opening";
         }
         if (line.startsWith("silo-mesh ")) {
             try {
@@ -103,6 +104,10 @@ public final class Host {
         }
         return switch (line) {
             case "invite" -> node.invite();
+            case "chest" -> {
+                GAME.runPending();
+                yield chest.isReady() ? "open" : chest.whyNotReady().orElse("ended");
+            }
             case "node" -> ProcessHandle.current().children().map(child -> child.pid() + "").toList().get(0);
             case "status" -> node.command("status", "--json").strip();
             case "take" -> GAME.await(mesh.storage("vault").take(COAL, 1), PATIENCE).toString();
