@@ -67,6 +67,14 @@ t.test('no take waits for a save that fails, or for a game that is silent', asyn
   t.match(JSON.stringify(health.findings), /nobody can take the unsaved insertions of player:ann/)
 })
 
+t.test('the health check learns how long an engine has left its insertions withheld', async (t) => {
+  const { a, mesh } = await unsavedGems(t, {})
+  const startedMs = a.saves.status.backlog().oldestUnsavedMs
+  await mesh.pass(10_000)
+  t.match(a.saves.status.backlog(), { oldestUnsavedMs: startedMs + 10_000, worst: { scope: 'player:ann' } })
+  t.notOk(a.storage('vault').tryWithdraw('gem', 1))
+})
+
 t.test('a restarted game hears first of the saves that lock items, and is told to hurry', async (t) => {
   const { game, mesh } = await unsavedGems(t, { claimed: true })
   const stranded = async (instance: string) => {

@@ -142,6 +142,10 @@ export class RemoteGames {
     return this.nowMs() - heardMs < SILENT_MS && !report?.failing.some((lag) => lag.scope === scope)
   }
 
+  isPlayedByEngine(scope: string): boolean {
+    return this.isPlayed(scope) && !this.isPlayedWithStore(scope)
+  }
+
   private isPlayedWithStore(scope: string): boolean {
     return this.isPlayed(scope) && isClaimable(this.sessionClients.get(scope)!.mark)
   }

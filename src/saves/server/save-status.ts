@@ -25,13 +25,13 @@ export class SaveStatus {
   unreachedDatabase: { readonly problem?: string } | undefined
 
   constructor(
-    private readonly parts: Pick<SaveParts, 'games' | 'log' | 'outdated'>,
+    private readonly parts: Pick<SaveParts, 'games' | 'host' | 'log' | 'outdated'>,
     private readonly sessions: SessionRegistry,
   ) {}
 
   /** How far the stored saves lag behind the sessions of this server. */
   backlog(): SaveBacklog {
-    const lags = this.lags()
+    const lags = [...this.lags(), ...this.withheldByEngines()]
     const failing = lags.filter(({ problem }) => problem !== undefined)
     const oldestOf = (some: readonly SaveLag[]) =>
       some.reduce((oldest, lag) => (lag.unsavedMs > oldest!.unsavedMs ? lag : oldest), some[0])
@@ -73,6 +73,19 @@ export class SaveStatus {
       session.isOpening ? [] : [session.lag],
     )
     return [...embedded, ...this.parts.games.failing()]
+  }
+
+  /** An engine's game that confirms no autosave reports no failure either, so only the age of its insertions shows it. */
+  private withheldByEngines(): SaveLag[] {
+    const { games, host, log } = this.parts
+    const nowMs = host.environment.clock.wallMs()
+    return this.openRemotely().flatMap((scope) => {
+      const [oldest] =
+        log.insertions?.has(scope) && games.isPlayedByEngine(scope) ? log.unsavedMoves(scope) : []
+      return oldest
+        ? { scope, unsavedMs: Math.max(0, Math.floor(nowMs - oldest.madeAtMs)), problem: undefined }
+        : []
+    })
   }
 
   private openRemotely(): string[] {
