@@ -60,7 +60,11 @@ interface Write<In extends Fields, Out extends Fields> extends Description<In, O
 /** A change of checkpoint marks. Marks bypass the queues of the partitions, so it runs once earlier writes are durable. */
 interface Marking<In extends Fields, Out extends Fields> extends Description<In, Out> {
   /** `request` is the same object for all operations of one request. */
-  run(input: Input<In>, services: Services, request: { readonly client?: string }): Output<Out>
+  run(
+    input: Input<In>,
+    services: Services,
+    request: { readonly client?: string; readonly instance?: string },
+  ): Output<Out>
 }
 
 /** A change in the strong store, which cannot share an append with this server's journal and so runs at most once. */

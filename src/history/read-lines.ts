@@ -1,5 +1,5 @@
 import type { Limit } from '../base/util/deadline.js'
-import type { LedgerFilter } from '../durable/ledger/entry.js'
+import type { LedgerFilter, StoredEntry } from '../durable/ledger/entry.js'
 import { readCursor } from './core/page-cursor.js'
 import { MAX_LINES_ASKED } from './core/search.js'
 import type { LedgerShortfall } from './core/shortfalls.js'
@@ -8,7 +8,8 @@ import { type MeshLedgerEntry, mergeLedgers } from './mesh-ledger.js'
 import { searchAll } from './search-all.js'
 
 /** An entry with the id of the run that wrote it and its position there, unless a version before 0.6.0 wrote it. */
-export type ReadEntry = MeshLedgerEntry & { readonly run: string | undefined; readonly position: number }
+export type ReadEntry = MeshLedgerEntry &
+  Pick<StoredEntry, 'place'> & { readonly run: string | undefined; readonly position: number }
 
 /**
  * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
@@ -33,8 +34,9 @@ export async function readLines(
   do {
     const { cursor, describe, ledgers } = await searchAll(core, search, readCursor(before), limit)
     const page = mergeLedgers(ledgers, search.limit, cursor)
-    const taken = [...page.origins].map(([entry, origin]) => ({
+    const taken = [...page.origins].map(([entry, { origin, place }]) => ({
       ...entry,
+      ...(place && { place }),
       run: origin?.run,
       position: origin?.position ?? 0,
     }))

@@ -10,6 +10,10 @@ const MARKS = [
   ['83184d68706c617965723a618186616d0709f50101', { stage: 'open' }],
   ['83184d68706c617965723a618187616d0709f50101f5', { stage: 'open', withholds: true }],
   ['84185468706c617965723a618187616d0709f501f6f500', { withholds: true }],
+  [
+    '84185468706c617965723a618189616d0709f50101f46261620500',
+    { stage: 'open', saveNumber: { line: 'ab', number: 5 } },
+  ],
 ] as const
 const REQUESTS = [
   ['86185061670361648100627b7d', {}],
@@ -20,7 +24,7 @@ const tupleOf = (hex: string) => decodeTuple(Buffer.from(hex, 'hex')) as Paramet
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
 t.test(
-  'the stage of a session, and whether it withholds its insertions, are optional last fields of its mark',
+  'the stage of a session, whether it withholds its insertions, and its number are optional last fields of its mark',
   async (t) => {
     for (const [hex, stage] of MARKS) {
       const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const

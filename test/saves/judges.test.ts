@@ -112,6 +112,8 @@ t.test('chooseOpenAction: how a node opens the save of a game in another process
     isReconciling: false,
     isOutdated: false,
     equivalent: undefined,
+    dated: undefined,
+    isOwnerLinked: false,
   }
   const rows: [Partial<OpenRequestFacts>, string][] = [
     [{}, 'load-closed'],

@@ -446,6 +446,11 @@ export class CheckpointLog {
     return first?.text === text && first.isKept && first.at === position
   }
 
+  /** Whether a later mark has been committed or loaded since this one. */
+  isSuperseded({ madeMs, scope }: MarkFacts): boolean {
+    return madeMs < (this.scopes.get(scope)?.marks[0]?.madeMs ?? 0)
+  }
+
   /** Whether a save with a later mark was stored. The mark alone does not show that, since its login may have failed. */
   hasLaterSave({ madeMs, scope }: MarkFacts): boolean {
     const followed = this.scopes.get(scope)
@@ -527,10 +532,17 @@ export class CheckpointLog {
       throw new CheckpointTooOldError('a later save of that session has been confirmed or handed over')
     if (position > this.next)
       throw new CheckpointUnknownError('the save contains operations that this data directory does not know')
-    const isTakenBack = ({ number, undone }: ScopedOperation) => number < position && undone !== 0
-    if (position > mark.at && (mark.kind === 'finalised' || this.since(facts.scope, mark).some(isTakenBack)))
+    if (this.wasUndoneBelow(facts, position))
       throw new CheckpointTooOldError('an earlier save of that session has been loaded since')
     return mark
+  }
+
+  /** Whether an earlier save of the mark's session has been loaded, so that one at this position contains moves that were undone. */
+  wasUndoneBelow(facts: MarkFacts, position: number): boolean {
+    const mark = this.findMark(facts)
+    if (!mark || position <= mark.at) return false
+    const isTakenBack = ({ number, undone }: ScopedOperation) => number < position && undone !== 0
+    return mark.kind === 'finalised' || this.since(facts.scope, mark).some(isTakenBack)
   }
 
   /** The record for loading a save. It also drops later marks, whose saves belong to an abandoned history. */
@@ -645,12 +657,11 @@ export class CheckpointLog {
    * @throws CheckpointUnknownError, CheckpointTooOldError
    */
   require(facts: MarkFacts): Mark {
-    const { madeMs, scope } = facts
-    const marks = this.scopes.get(scope)?.marks ?? []
+    const { scope } = facts
     const mark = this.findMark(facts)
     if (mark) return mark
     const remedy = this.hasOtherCopy() ? `. ${lostCheckpointsRemedy(scope)}` : ''
-    if (marks.length > 0 && madeMs < marks[0]!.madeMs)
+    if (this.isSuperseded(facts))
       throw new CheckpointTooOldError(
         `a later save has been committed or loaded since that checkpoint, or it is of another data directory${remedy}`,
       )

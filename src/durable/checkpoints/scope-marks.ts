@@ -7,6 +7,7 @@ import { MAX_SCOPE_LENGTH } from './scope.js'
 
 /** The most marks that a scope has at once. More than one exist only while saves are uncommitted. */
 export const MAX_MARKS = 16
+const MAX_LINE_LENGTH = 12
 
 /**
  * 'manual': `node.checkpoints` made the mark. 'managed': a session of `node.saves` made it. 'finalised': a managed mark
@@ -24,7 +25,7 @@ const KINDS: readonly MarkKind[] = ['manual', 'managed', 'finalised']
 export type RemoteStage = 'opening' | 'open'
 
 /** What a new mark says about a save that the game writes by itself. */
-export type MarkTraits = Pick<Mark, 'stage' | 'withholds'>
+export type MarkTraits = Pick<Mark, 'saveNumber' | 'stage' | 'withholds'>
 
 /** The journal stores the position in this list, and nothing for a mark without such a session. */
 const STAGES: readonly RemoteStage[] = ['opening', 'open']
@@ -42,6 +43,8 @@ export interface Mark {
   readonly stage?: RemoteStage | undefined
   /** Whether the unsaved insertions of a save that the game writes by itself are withheld. It outlasts the stage, because the undo needs those items. */
   readonly withholds?: true
+  /** The number of the session's saves, which the ledger lines of its moves have too. */
+  readonly saveNumber?: { readonly line: string; readonly number: number }
   /** The scope's operations below this number are never undone, because an operator has settled its save. */
   readonly finalBelow?: number
   /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
@@ -69,11 +72,12 @@ export const MARKS_RECORDS: readonly number[] = [
 
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
   const finalBelow = finalBelowOf(marks)
-  if (marks.some(withholdsWithoutSession)) {
+  if (marks.some((mark) => mark.saveNumber || withholdsWithoutSession(mark))) {
     const rows = marks.map((mark) => [
       ...leadingFields(mark),
       mark.stage ? STAGES.indexOf(mark.stage) : null,
       mark.withholds === true,
+      ...(mark.saveNumber ? [mark.saveNumber.line, mark.saveNumber.number] : []),
     ])
     return encodeMessage([MessageType.withholdingCheckpoints, scope, rows, finalBelow])
   }
@@ -117,5 +121,11 @@ function markFromWire(value: WireValue): Mark {
       stage: STAGES[expectUint(fields[5], 'checkpoints.stage', STAGES.length - 1)],
     }),
     ...(expectBoolean(fields[6] ?? false, 'checkpoints.withholds') && { withholds: true as const }),
+    ...(fields[7] !== undefined && {
+      saveNumber: {
+        line: expectString(fields[7], MAX_LINE_LENGTH, 'checkpoints.line'),
+        number: expectUint(fields[8], 'checkpoints.number'),
+      },
+    }),
   }
 }

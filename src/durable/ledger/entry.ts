@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { endOfItemId } from '../../base/model/items/item-id.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
+import type { MovePlace } from './core/move-place.js'
 import { isWithin, type Origin, type RunRanges } from './core/spans.js'
 import type { UnsureMoves } from './core/unsure.js'
 
@@ -117,6 +118,8 @@ interface Stored {
   readonly definition?: string | undefined
   /** Set in a keeper's copy, and for a rollback. */
   readonly origin?: Origin | undefined
+  /** On the move of a session in another process, and on its undo. */
+  readonly place?: MovePlace | undefined
   /** On a gap, the moves whose undos may be among its lines. */
   readonly unsure?: readonly UnsureMoves[] | undefined
 }
@@ -126,8 +129,8 @@ export type StoredEntry = LedgerEntry & Stored
 
 /** The entry as readers are given it. */
 export function shownEntry(stored: StoredEntry): LedgerEntry {
-  if ((stored.definition ?? stored.origin ?? stored.unsure) === undefined) return stored
-  const { definition: _, origin: __, unsure: ___, ...entry } = stored
+  if ((stored.definition ?? stored.origin ?? stored.unsure ?? stored.place) === undefined) return stored
+  const { definition: _, origin: __, unsure: ___, place: ____, ...entry } = stored
   return entry
 }
 

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { parsePlace, printPlace } from './core/move-place.js'
 import type { CopiedSpan, Run } from './core/spans.js'
 import type { StoredEntry, StoredLine } from './entry.js'
 import { LineWriter } from './line-writer.js'
@@ -36,6 +37,7 @@ const COMMA = 0x2c
 const SPAN_START = '{"type":"span"'
 const LAST_FIELDS_BYTES = 48
 const USUAL_LINE_BYTES = 256
+const PLACE_BYTES = 56
 
 /** The header or end marker of a segment, with the server's recorded running time. */
 export interface SegmentMark {
@@ -230,7 +232,8 @@ export function entryBytes(entry: StoredEntry): number {
   const { amount, storage, world, item, by, operationId, withdrawalId } = entry
   const texts = [storage, world, item, by, entry.operator, operationId, withdrawalId, entry.undoes?.by]
   const length = lengthOf(texts) + lengthOf(entry.scopes) + lengthOf(entry.marks) + lengthOf(entry.partners)
-  const attached = (entry.definition?.length ?? 0) + 12 * (entry.moves?.length ?? 0)
+  const attached =
+    (entry.definition?.length ?? 0) + 12 * (entry.moves?.length ?? 0) + (entry.place ? PLACE_BYTES : 0)
   return 3 * length + attached + (amount > Number.MAX_SAFE_INTEGER ? 384 : 192)
 }
 
@@ -254,7 +257,9 @@ function writeLine(writer: LineWriter, line: StoredLine): void {
   writer.field('code', recordCode ?? line.code)
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
-  writer.field('marks', line.partners ? [...line.marks!, ...line.partners] : line.marks)
+  // A keeper of an earlier version copies all of `marks`, whereas it would drop a further field.
+  const behindMark = line.place ? [printPlace(line.place)] : line.partners
+  writer.field('marks', behindMark ? [...line.marks!, ...behindMark] : line.marks)
   writer.field('moves', line.moves && movesToRows(line.moves))
   writer.field('definition', line.definition)
 }
@@ -290,6 +295,15 @@ function gapFrom(timeMs: number, fields: Fields): StoredEntry | 'unknown' {
   }
 }
 
+function marksFrom(
+  marks: readonly string[],
+  isDeal: boolean,
+): Pick<StoredLine, 'marks' | 'partners' | 'place'> {
+  if (isDeal) return { marks: marks.slice(0, 1), partners: marks.slice(1) }
+  const place = parsePlace(marks[1])
+  return place ? { marks: marks.slice(0, 1), place } : { marks }
+}
+
 function lineFrom(timeMs: number, fields: Fields): StoredLine {
   const undoes = fields.undoes as Fields | undefined
   const { code, definition, marks, operator, scopes } = fields as Partial<StoredLine>
@@ -313,7 +327,7 @@ function lineFrom(timeMs: number, fields: Fields): StoredLine {
     ...(operator && { operator }),
     ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.time_ms! } }),
     ...(scopes && { scopes }),
-    ...(marks && (isDeal ? { marks: marks.slice(0, 1), partners: marks.slice(1) } : { marks })),
+    ...(marks && marksFrom(marks, isDeal)),
     ...(rows && { moves: movesFromRows(rows, timeMs) }),
     ...(definition && { definition }),
   }

@@ -26,7 +26,7 @@ export type MovesRow = [amount: string, ...pausesMs: number[]]
  * them. The line of a large item needs the item's definition, which may be gone by the next save.
  */
 export function isSummable(entry: StoredEntry): boolean {
-  if (entry.type === 'gap' || entry.outcome !== 'durable' || entry.undoes) return false
+  if (entry.type === 'gap' || entry.outcome !== 'durable' || entry.undoes || entry.place) return false
   const { group, item, marks, operationId, withdrawalId } = entry
   const isPlain = group === 0 && operationId === undefined && withdrawalId === undefined
   return isPlain && isOfWorld(entry) && marks !== undefined && definitionHash(item) === undefined

@@ -1,6 +1,7 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
+import { MAX_COUNTED_KINDS } from '../../items/checkpoints/core/lacked-moves.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../../saves/core/handover.js'
 import type { SaveCorrection } from '../../saves/core/save-correction.js'
@@ -42,7 +43,7 @@ export const correctionOutput = v.object({
 })
 
 const outcome = v.picklist(['reconciled', 'unverifiable', 'owner-retired'])
-const pending = v.optional(described(v.literal(true), 'The answer has no other field yet.'))
+const pending = v.optional(described(v.literal(true), 'The answer is not complete yet.'))
 
 const reconciliationOutput = v.object({
   mark: v.string(),
@@ -78,7 +79,13 @@ export const saveOperations = {
         ),
       ),
       number: v.exactOptional(
-        described(v.string(), 'The number that is stored with a claimed save, if it has one.'),
+        described(v.string(), 'The number that is stored with the save, if it has one.'),
+      ),
+      held: v.exactOptional(
+        described(
+          v.pipe(v.array(v.strictObject({ key: v.string(), amount: whole })), v.maxLength(MAX_COUNTED_KINDS)),
+          'How many the inventory and its account hold of each item that the previous answer has named as count.',
+        ),
       ),
       claimed: v.exactOptional(
         described(
@@ -107,7 +114,7 @@ export const saveOperations = {
       refuseOutdated: v.exactOptional(
         described(
           v.literal(true),
-          'A save that the node knows to be an older copy is always refused, unless it is accepted.',
+          'An older copy that cannot be corrected is always refused, unless it is accepted.',
         ),
       ),
       accept: v.exactOptional(
@@ -120,6 +127,12 @@ export const saveOperations = {
     },
     output: {
       pending,
+      count: v.optional(
+        described(
+          v.array(itemOutput),
+          'Beside pending: the save is outdated, and has to give up some of these. Ask again with held.',
+        ),
+      ),
       mark: v.optional(
         described(v.string(), 'Store it with the state, and give it to moves as their session.'),
       ),
@@ -135,22 +148,31 @@ export const saveOperations = {
       number: v.optional(
         described(
           v.string(),
-          'Store it with every save of a claimed session. Every server can then tell an older copy.',
+          'Store it with every save. Every server can then tell an older copy, and correct that of an engine.',
         ),
       ),
       takenOver: v.optional(v.literal(true)),
       outdated: v.optional(
-        described(v.literal(true), 'The accepted save is an older copy, so items may be doubled or lost.'),
+        described(
+          v.literal(true),
+          'The save is an older copy that was accepted or only partly corrected, so items may be doubled or lost.',
+        ),
       ),
     },
     run(
-      { carried, closed, mark, number, position, refuseOutdated: _, scope, ...options },
+      { carried, closed, held, mark, number, position, refuseOutdated: _, scope, ...options },
       { node },
       request,
     ) {
       const save = mark === undefined ? undefined : { mark, position, closed, carried, number }
-      const session = node.saves.remote.open(scope, save, { ...options, request })
-      if (!session) return { pending: true as const }
+      const amounts = held?.map(({ amount, key }) => [key, BigInt(wholeOf(amount, 'amount'))] as const)
+      const session = node.saves.remote.open(scope, save, { ...options, held: new Map(amounts), request })
+      if (!session) {
+        const count = node.saves.remote
+          .itemsToCount(scope)
+          ?.map(({ item, text }) => writeItem(item, node, text))
+        return { pending: true as const, count }
+      }
       if (!options.ifStranded) node.saves.remote.usedBy(session.mark, request.client!)
       return {
         mark: session.mark,

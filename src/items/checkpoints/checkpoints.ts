@@ -7,6 +7,7 @@ import type { CheckpointParts } from './checkpoint-parts.js'
 import { Decisions, type ReconcileChoice } from './decisions.js'
 import { inTurns } from './in-turns.js'
 import { beginMark, commitMark } from './marking.js'
+import { correctCheckpoint } from './outdated-checkpoint.js'
 import { describeReconciliation, type Reconciliation } from './reconciliation.js'
 import { awaitStartupCheck } from './startup-wait.js'
 import { undoToMark } from './undo-to-mark.js'
@@ -51,6 +52,11 @@ export interface ReconcileOptions {
    * default is 10,000.
    */
   readonly timeoutMs?: number
+  /**
+   * How many of an item, by its canonical key, the loaded save holds. With it, a save that a later commit has replaced is
+   * corrected from the ledger: `remaining` then has what it has deposited since, up to this count and without a `by`.
+   */
+  readonly count?: (item: string) => number | bigint
 }
 
 /**
@@ -137,8 +143,8 @@ export class Checkpoints {
     options: ReconcileOptions = {},
   ): Promise<Reconciliation> {
     requireKnownOptions('reconcile', loaded, { scope: true, mark: true })
-    requireKnownOptions('reconcile', options, { timeoutMs: true })
-    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
+    requireKnownOptions('reconcile', options, { timeoutMs: true, count: true })
+    const { count, timeoutMs = DEFAULT_TIMEOUT_MS } = options
     if (!(Number.isFinite(timeoutMs) && timeoutMs >= 0))
       throw new InvalidArgumentError('reconcile: timeoutMs of 0 or more')
     const decisions = new Decisions(choice)
@@ -150,7 +156,11 @@ export class Checkpoints {
     this.#reconciling.add(scope)
     try {
       const untilMs = this.#parts.host.environment.clock.monotonicMs() + timeoutMs
-      const reconciliation = await this.#reconcile(facts, decisions, untilMs)
+      const undo = (mark: MarkFacts) => this.#reconcile(mark, decisions, untilMs)
+      const isOutdated = count !== undefined && this.#parts.log.isSuperseded(facts)
+      const reconciliation = await (isOutdated
+        ? correctCheckpoint(this.#parts, facts, count, undo)
+        : undo(facts))
       this.#reconciled.add(scope)
       return reconciliation
     } finally {

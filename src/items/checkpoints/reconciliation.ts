@@ -79,6 +79,11 @@ export interface Reconciliation {
    * the game has to remove what was deposited and add what was withdrawn.
    */
   readonly remaining: readonly RemainingItems[]
+  /**
+   * Only for an outdated save: the deposits that it does not hold, which may exist twice, and the withdrawals that it lacks.
+   * Show them to an operator, and do not apply them, since a loop of hoppers makes both grow without limit.
+   */
+  readonly uncorrected?: readonly RemainingItems[]
 }
 
 export function describeOperation(operation: ScopedOperation): CheckpointOperation {

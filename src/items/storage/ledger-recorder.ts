@@ -7,6 +7,7 @@ import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import { scopeKeys } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
+import type { MovePlace } from '../../durable/ledger/core/move-place.js'
 import type { LedgerLine, StoredLine } from '../../durable/ledger/entry.js'
 import { packDefinition } from '../../durable/ledger/item-text.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
@@ -230,10 +231,11 @@ export class LedgerRecorder {
     { type, storage, world, item, amount }: Omit<Operation, 'type'> & Pick<LedgerLine, 'type'>,
     who: Attribution | undefined,
     rest: Pick<LedgerLine, 'outcome'> & Partial<Pick<LedgerLine, 'withdrawalId' | 'kind' | 'group' | 'code'>>,
-  ): LedgerLine {
+  ): StoredLine {
     const undoes = who?.undoes
     const scopes = undoes?.scopes ?? scopesOf(who)
     const marks = scopes && type !== 'settlement' ? this.marksBefore(scopes, undoes?.number) : undefined
+    const place = scopes && marks && rest.outcome === 'durable' && this.placeOf(scopes[0]!, undoes?.number)
     const operator = scopes && !undoes ? this.operators.get(scopes[0]!) : undefined
     return {
       type,
@@ -253,7 +255,14 @@ export class LedgerRecorder {
       ...(undoes && { undoes: { by: undoes.by, timeMs: undoes.madeAtMs } }),
       ...(scopes && { scopes }),
       ...(marks && { marks }),
+      ...(place && { place }),
     }
+  }
+
+  /** A line is made in the turn of its operation, which is therefore the latest in the undo log. */
+  private placeOf(scope: string, operation = this.checkpoints.nextNumber - 1): MovePlace | undefined {
+    const saved = this.checkpoints.markBefore(scope, operation)?.saveNumber
+    return saved && { line: saved.line, session: saved.number, operation }
   }
 
   private marksBefore(scopes: readonly string[], number: number | undefined): string[] | undefined {

@@ -23,6 +23,7 @@ import { isRehearsal } from '../lifecycle/rehearsal.js'
 import { watchRejoining } from '../lifecycle/restored-directory.js'
 import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
+import { ScopeLineReader } from '../players/scope-lines.js'
 import { tallyParts } from './tally-parts.js'
 import { watchRenames } from './watch-renames.js'
 
@@ -50,6 +51,7 @@ export function createCheckpoints(core: NodeCore): { checkpoints: Checkpoints; s
 
 function checkpointParts(core: NodeCore): CheckpointParts {
   const { config, durableState, recorder, settings, settlements } = core
+  const lines = new ScopeLineReader(core)
   return {
     serverId: config.serverId,
     settings,
@@ -70,6 +72,8 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     journal: durableState,
     whenDurable: (position) => durableState.whenDurable(position),
     openGroups: () => durableState.openGroups(),
+    linesSince: (mark, sinceMs) => lines.since(mark, sinceMs),
+    presentKey: (item) => core.registry.names.confirmed.current(item),
   }
 }
 

@@ -366,7 +366,7 @@ export const CHECKS = {
       const { remedy, scopes } = strandedSaves
       yield warning(
         `the saves of ${firstFew(scopes)} may lack moves, and no game is known to have them open, so no backup with saves is consistent`,
-        `${remedy}. If a save is gone for good, \`silo-mesh saves settle ${flagOfScope(scopes[0]!)}\` makes its moves final.`,
+        `${remedy}. If a save is gone for good, \`silo-mesh saves settle ${flagOfScope(scopes[0]!)}\` makes its moves final. It does not let a refused save load, which \`saves accept\` does.`,
       )
     }
     if (chunksBesideRestored)
@@ -378,12 +378,12 @@ export const CHECKS = {
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load as it is.',
       )
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        "This server's log lists every such player. Take doubled items back, give lost ones again, and find out why the server or its store was away for so long.",
+        "This server's log lists every such save. Take doubled items back and give lost ones again, as with `silo-mesh storage withdraw` and `deposit`, and find out why the save is behind.",
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst
@@ -396,7 +396,7 @@ export const CHECKS = {
     else if (unsavedMs >= THRESHOLDS.unsavedMoveMs)
       yield warning(
         `${oldest}, and a crash would undo it`,
-        'Let the plugin set `autosaveMs`, or call `session.save()` more often.',
+        'Let the plugin set `autosaveMs`, or call `session.save()` more often. A game whose engine saves has to report its autosaves, or nobody else gets its deposits. The Java client of 0.10.0 reports none, so upgrade it.',
       )
   },
 

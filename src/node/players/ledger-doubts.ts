@@ -24,6 +24,7 @@ export interface LedgerDoubt {
 }
 
 export interface Evidence {
+  readonly scope: string
   readonly survey: Survey
   readonly shortfalls: readonly LedgerShortfall[]
   readonly gaps: readonly (LedgerGap & { readonly serverId: string })[]
@@ -42,7 +43,7 @@ export async function doubtsAbout(
 ): Promise<LedgerDoubt[]> {
   const { gaps, openings, shortfalls, sinceMsOn } = evidence
   const concernsPlayer = ({ cause, period = { sinceMs: 0 }, serverId }: LedgerShortfall) => {
-    if (cause === 'machines') return false
+    if (cause === 'machines') return evidence.scope.startsWith('world:')
     // A keeper's answer may have been cut within its copies of any server.
     if (!openings || cause === 'truncated') return overlaps(period, { sinceMs: sinceMsOn(serverId) })
     if (cause === 'removed' && !overlaps(period, { sinceMs: sinceMsOn(serverId) })) return false

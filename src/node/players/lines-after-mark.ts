@@ -53,6 +53,22 @@ export async function linesAfterMark(
   checkpoint: SavedCheckpoint,
   limit: Limit,
 ): Promise<LinesAfterMark> {
+  const { asWritten, doubts, entries, orderOfLine } = await readAroundMark(core, checkpoint, limit)
+  const byClock: ServerLine[] = []
+  const follows = (line: ServerLine): boolean => {
+    const order = orderOfLine(line)
+    if (order.isGuess) byClock.push(line)
+    return order.follows
+  }
+  const lines = [...grouped(asWritten, (line) => line.serverId).values()].flatMap((ofServer) =>
+    lackedOf(ofServer, follows),
+  )
+  const deals = standingDeals(entries).filter(follows)
+  return { lines: lines.sort((left, right) => left.timeMs - right.timeMs), deals, doubts, byClock }
+}
+
+/** Reads the lines of a scope from shortly before a save on, and says what may be missing among those that follow it. */
+export async function readAroundMark(core: HistoryParts, checkpoint: SavedCheckpoint, limit: Limit) {
   const { isDatedByOwner, savedAtMs, visits = [] } = checkpoint
   const saved = parseMark(checkpoint.mark)
   if (!saved) throw new InvalidArgumentError('mark: no text of a checkpoint')
@@ -79,35 +95,29 @@ export async function linesAfterMark(
   const openings = openingsBetween(earlier, present)
   const replicas = new Map(runsOf(survey).map(({ id, replica }) => [id, replicaTag(replica)]))
   const saver = saverOf(survey, saved.serverId, checkpoint)
-  const byClock: ServerLine[] = []
-  const follows = (line: ServerLine): boolean => {
+  const orderOfLine = (line: ServerLine) => {
     const replica = replicas.get(line.run ?? '')
     const isOfSaver = line.serverId === saved.serverId && replica !== undefined && replica === saver
     const time = isOfSaver && isDatedByOwner ? saveTimeBy([], [], savedAtMs) : timeOn(line.serverId)
-    const order = orderOf(
+    return orderOf(
       { ...line, replica, isOfSaver },
       { mark: saved.facts, before: earlier?.entries, since: openings },
       time,
     )
-    if (order.isGuess) byClock.push(line)
-    return order.follows
   }
   const all = asWritten.filter((entry) => entry.type !== 'gap')
   const servers = [...new Set(all.map((line) => line.serverId))]
-  const lines = servers.flatMap((serverId) =>
-    lackedOf(
-      all.filter((line) => line.serverId === serverId),
-      follows,
-    ),
-  )
-  const deals = standingDeals(entries).filter(follows)
 
   const gaps = entries.filter((entry) => entry.type === 'gap')
   const sinceMsOn = (serverId: string) => timeOn(serverId).earliestMs
-  const doubts = await doubtsAbout(core, { survey, shortfalls, gaps, openings, visits, sinceMsOn }, limit)
+  const doubts = await doubtsAbout(
+    core,
+    { scope, survey, shortfalls, gaps, openings, visits, sinceMsOn },
+    limit,
+  )
   for (const serverId of unmeasured.filter((each) => servers.includes(each) || each === saved.serverId))
     doubts.push({ serverId, message: `the clock of server ${serverId} could not be read in time` })
-  return { lines: lines.sort((left, right) => left.timeMs - right.timeMs), deals, doubts, byClock }
+  return { asWritten: all, entries, doubts, orderOfLine }
 }
 
 /** The tag of the replica that has written the save. A save of 0.6.0 does not say it, so the runs of that name have to. */

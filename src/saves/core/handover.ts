@@ -20,7 +20,7 @@ export interface Holder {
 /**
  * A request to the owner of a save. Every step is idempotent, so the asker simply repeats it until it is done.
  *
- * - 'fence': end the session that wrote the mark, so that it never writes again.
+ * - 'fence': end the session that wrote the mark, so that it never writes again. For a closed mark it only asks whether that is outdated.
  * - 'fence-if-unused': the same as a fence, except that a session of the scope is reported and not ended.
  * - 'reconcile': undo the operations since the mark, and return the corrections from `offset` on.
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.

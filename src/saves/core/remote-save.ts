@@ -9,6 +9,7 @@
 import { SaveDamagedError } from '../../base/model/errors.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import { makeSaveMark, markOfStored, parseSaveMark, type SaveMark } from './save-mark.js'
+import type { SaveNumber } from './save-number.js'
 
 /** What a game in another process has stored beside its state. */
 export interface RemoteSave {
@@ -46,6 +47,20 @@ export function readSave(
   return makeSaveMark({ ...mark, isClean: closed, position })
 }
 
+/** The save of an engine with the number that places it among the ledger's lines, so that it can be corrected if it is outdated. */
+export interface DatedSave {
+  readonly mark: Extract<SaveMark, { kind: 'remote' }>
+  readonly number: Required<SaveNumber>
+}
+
+export function datedSave(
+  mark: SaveMark | ManualSave | undefined,
+  number: SaveNumber | undefined,
+): DatedSave | undefined {
+  if (mark?.kind !== 'remote' || number?.openedMs === undefined) return undefined
+  return { mark, number: { ...number, openedMs: number.openedMs } }
+}
+
 /** What a node knows when a game in another process asks to open a save. */
 export interface OpenRequestFacts {
   readonly mark: SaveMark | ManualSave | undefined
@@ -55,26 +70,45 @@ export interface OpenRequestFacts {
   readonly isOutdated: boolean
   /** The mark of that later save, if undoing back to it would make the storages match the outdated save again. */
   readonly equivalent: SaveMark | undefined
+  readonly dated: DatedSave | undefined
+  /** Whether the mark's server is another one, to which this has a link. */
+  readonly isOwnerLinked: boolean
   readonly accept?: boolean | undefined
   readonly claimed?: boolean | undefined
 }
 
+export type LoadAction =
+  | { readonly to: 'resume-manual'; readonly mark: ManualSave }
+  | { readonly to: 'load-closed' | 'reconcile'; readonly mark: SaveMark }
+  | { readonly to: 'reconcile-equivalent'; readonly mark: SaveMark; readonly equivalent: SaveMark }
+  /** With 'check', the save is loaded unless its owner says that it is outdated. */
+  | { readonly to: 'correct' | 'check'; readonly save: DatedSave }
+
 export type OpenAction =
+  | LoadAction
   /** With 'wait', the game asks again. */
   | { readonly to: 'wait' | 'first-login' }
-  | { readonly to: 'resume-manual'; readonly mark: ManualSave }
-  | { readonly to: 'refuse-outdated' | 'load-closed' | 'reconcile'; readonly mark: SaveMark }
-  | { readonly to: 'reconcile-equivalent'; readonly mark: SaveMark; readonly equivalent: SaveMark }
+  | { readonly to: 'refuse-outdated'; readonly mark: SaveMark }
 
 export function chooseOpenAction(facts: OpenRequestFacts): OpenAction {
-  const { equivalent, isOutdated, mark } = facts
+  const { dated, isOutdated, mark } = facts
   if (facts.isReconciling) return { to: 'wait' }
   if (mark === undefined) return { to: 'first-login' }
   if (mark.kind === 'manual') return { to: 'resume-manual', mark }
+  if (dated && isOutdated) return { to: 'correct', save: dated }
+  if (dated && (!mark.isClean || facts.isOwnerLinked)) return { to: 'check', save: dated }
   if (isOutdated && !facts.accept) return { to: 'refuse-outdated', mark }
+  return chooseUncorrected(mark, facts)
+}
+
+/** Chooses how to load a save that is up to date, or has been accepted as it is. */
+export function chooseUncorrected(
+  mark: SaveMark,
+  { carriesMarks, claimed, equivalent }: OpenRequestFacts,
+): LoadAction {
   // A login that has lost its claim also presents an outdated save, and must not undo the moves of the winner.
-  if (isOutdated && equivalent && !facts.claimed) return { to: 'reconcile-equivalent', mark, equivalent }
-  return { to: mark.isClean && !facts.carriesMarks ? 'load-closed' : 'reconcile', mark }
+  if (equivalent && !claimed) return { to: 'reconcile-equivalent', mark, equivalent }
+  return { to: mark.isClean && !carriesMarks ? 'load-closed' : 'reconcile', mark }
 }
 
 /**

@@ -17,6 +17,8 @@ const NO_SESSION = '0'.repeat(2 * SESSION_ID_BYTES)
 export const MAX_SAVE_MARK_LENGTH = MAX_MARK_LENGTH + 40
 /** Precedes the mark of a save that was carried over to another store. No version loads it, and an operator can remove it. */
 export const MOVED = 'moved:'
+/** No operation has this number. In a handover it stands for the position that the session has last confirmed. */
+export const CONFIRMED_POSITION = 0
 const CHECKSUM_LENGTH = 8
 /**
  * Matches `save1:<checksum>:<open or closed>:<session id>:<checkpoint mark>`, and `save2:` with a position in place of the

@@ -3,13 +3,15 @@ import type { Openings } from './openings.js'
 
 /** How long the mesh keeps the number of a save after its last login, and an operator's acceptance of an older copy. */
 export const NUMBER_KEPT_MS = 30 * 24 * 60 * 60 * 1000
-const TEXT = /^([0-9a-f]{12}):([1-9]\d{0,14})$/
+const TEXT = /^([0-9a-f]{12}):([1-9]\d{0,14})(?::(\d{1,15}))?$/
 
 /** Says which session of a save has written it. */
 export interface SaveNumber {
   /** Numbers of different lines say nothing about each other. */
   readonly line: string
   readonly number: number
+  /** In the save of an engine, the wall time at which its server began the session. The ledgers are read from there. */
+  readonly openedMs?: number
 }
 
 export function numberOfOpenings(openings: Openings | undefined): SaveNumber | undefined {
@@ -22,13 +24,13 @@ export function isBehind(own: SaveNumber | undefined, recorded: readonly SaveNum
 }
 
 /** The form in which a game in another process stores the number. */
-export function printSaveNumber({ line, number }: SaveNumber): string {
-  return `${line}:${number}`
+export function printSaveNumber({ line, number, openedMs }: SaveNumber): string {
+  return openedMs === undefined ? `${line}:${number}` : `${line}:${number}:${openedMs}`
 }
 
 /** @throws SaveDamagedError */
 export function parseSaveNumber(scope: string, text: string): SaveNumber {
-  const [, line, number] = TEXT.exec(text) ?? []
+  const [, line, number, openedMs] = TEXT.exec(text) ?? []
   if (line === undefined) throw new SaveDamagedError(scope, 'its number is truncated or altered')
-  return { line, number: Number(number) }
+  return { line, number: Number(number), ...(openedMs !== undefined && { openedMs: Number(openedMs) }) }
 }

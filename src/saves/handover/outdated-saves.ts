@@ -28,8 +28,8 @@ interface ReplacedSave {
 }
 
 /**
- * Detects an older copy of a closed save by its *mark*, the string that identifies each save. A closed save is loaded
- * without asking any server. This one knows of its own later sessions, of the marks that others have reported as replaced, and of those
+ * Detects an older copy of a closed save by its *mark*, the string that identifies each save. A closed save needs
+ * no handover. This server knows of its own later sessions, of the marks that others have reported as replaced, and of those
  * that `SaveNumbers` has shown to be behind.
  */
 export class OutdatedSaves {
@@ -61,9 +61,12 @@ export class OutdatedSaves {
 
   has(mark: SaveMark): boolean {
     const { log, serverId } = this.parts
-    return (
-      this.wasReplaced(mark) || (mark.isClean && mark.owner === serverId && log.hasLaterSave(mark.checkpoint))
-    )
+    if (this.wasReplaced(mark)) return true
+    if (!mark.isClean || mark.owner !== serverId) return false
+    // Nothing fences an engine, so it may close a session whose last moves were undone while it was frozen.
+    const isLate =
+      mark.kind === 'remote' && !mark.hasRevision && log.wasUndoneBelow(mark.checkpoint, mark.position)
+    return isLate || log.hasLaterSave(mark.checkpoint)
   }
 
   /** Whether a session has loaded and replaced this very save. */
@@ -83,16 +86,17 @@ export class OutdatedSaves {
   }
 
   /** @throws SaveUnverifiableError unless an operator has accepted the save */
-  refuse(mark: SaveMark): void {
-    const refusal = this.refusal(mark)
+  refuse(mark: SaveMark, whyUncorrected?: string): void {
+    const refusal = this.refusal(mark, whyUncorrected)
     if (refusal) throw refusal
   }
 
-  refusal(mark: SaveMark): SaveUnverifiableError | undefined {
+  refusal(mark: SaveMark, whyUncorrected?: string): SaveUnverifiableError | undefined {
     if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return undefined
-    this.reportCopy(mark, 'was refused')
+    const cause = whyUncorrected === undefined ? '' : `, and ${whyUncorrected}`
+    this.reportCopy(mark, `was refused${cause}`)
     const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
-    return new SaveUnverifiableError(save, 'it is an outdated copy, which a later save has replaced')
+    return new SaveUnverifiableError(save, `it is an outdated copy, which a later save has replaced${cause}`)
   }
 
   loaded(mark: SaveMark): void {

@@ -65,6 +65,8 @@ export interface LoadingGame
     Partial<Pick<GameCallbacks, 'stores'>> {
   /** For a game without a signal: resolves once it has shown, after this call, that it still wants the save. */
   confirmWanted?(): Promise<void>
+  /** Whether the caller makes up for this failed handover by itself, so that it refuses nothing. */
+  makesUpFor?(handover: FinishedHandover): boolean
   readonly swapMark?: SwapMark | undefined
 }
 
@@ -324,7 +326,7 @@ export class SaveLoader {
   private requireLoadable(handover: FinishedHandover, needsNoDecision: boolean): void {
     const { accept } = this.options
     const { mark } = handover
-    if (handover.state === 'reconciled') return
+    if (handover.state === 'reconciled' || this.game.makesUpFor?.(handover)) return
     if (needsNoDecision) {
       if (isOfOutdatedSave(handover) && !isAcceptedBy(accept, mark)) this.parts.outdated.refuse(mark)
       return

@@ -26,7 +26,7 @@ import { isUndecided } from '../../state/partition/provisional.js'
 import type { Done, HandoverRequest } from '../core/handover.js'
 import { busy, judgeMark, judgeScope, UNDOING } from '../core/owner-rules.js'
 import type { SaveCorrection } from '../core/save-correction.js'
-import { isClaimable, isFenced, isOfSession, type SaveMark } from '../core/save-mark.js'
+import { CONFIRMED_POSITION, isClaimable, isFenced, isOfSession, type SaveMark } from '../core/save-mark.js'
 import { MAX_REPLICATION_WAIT_MS } from '../core/save-policy.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { describeChange, netChanges, pageOf, undoneChanges } from './corrections.js'
@@ -34,6 +34,11 @@ import { DONE, type HandoverAnswer } from './handover-messages.js'
 
 const POLL_MS = 10
 const IN_USE = { status: 'in-use', detail: 'it has a session of the save' } as const
+const OUTDATED = {
+  status: 'unverifiable',
+  detail: 'it has loaded another save since',
+  isOutdated: true,
+} as const
 
 /** A session as the owner's side of a handover sees it. It counts from the start of `open` until its last write ends. */
 export interface LocalSession {
@@ -168,6 +173,8 @@ export class SaveOwner {
   answer(request: HandoverRequest, asker: string): HandoverAnswer {
     try {
       if (request.holder) return { ...DONE, hasEnded: this.parts.games.recall(request.mark, request.holder) }
+      if (request.step === 'fence' && request.mark.isClean)
+        return this.parts.outdated.has(request.mark) ? OUTDATED : DONE
       const { scope } = request.mark.checkpoint
       // A lent session is not reported as in use, or two that announce themselves at once would both give up.
       if (request.step === 'notice')
@@ -264,7 +271,10 @@ export class SaveOwner {
 
     const mark = log.requireKept(checkpoint, runningTime.nowMs())
     log.forgetSuperseded(scope)
-    const advance = save.kind === 'remote' ? log.advancing(checkpoint, save.position) : undefined
+    const advance =
+      save.kind === 'remote'
+        ? log.advancing(checkpoint, save.position === CONFIRMED_POSITION ? mark.at : save.position)
+        : undefined
     const remote = log.remoteMark(scope)
     // An embedded session makes later marks by itself. After a remote one, any later mark is that of another session.
     const successor = save.kind === 'embedded' ? remote : log.newestMark(scope)

@@ -24,6 +24,7 @@ import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { Mark, RemoteStage } from '../../durable/checkpoints/scope-marks.js'
+import { describeDoubts, itemsToCount, type NetMove } from '../../items/checkpoints/core/lacked-moves.js'
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
 import type { Storage } from '../../items/storage/storage.js'
@@ -36,6 +37,10 @@ import {
 } from '../core/handover.js'
 import {
   chooseOpenAction,
+  chooseUncorrected,
+  type DatedSave,
+  datedSave,
+  type LoadAction,
   type OpenRequestFacts,
   type RemoteSave,
   readCarried,
@@ -55,12 +60,13 @@ import { nextState, type SessionEvent, type SessionState } from '../core/session
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
 import { needsPeer } from '../handover/needs-peer.js'
-import { SaveLoader } from '../handover/save-loader.js'
+import { type LoadingGame, SaveLoader } from '../handover/save-loader.js'
 import type { SaveOwner } from '../handover/save-owner.js'
 import { reportSurplus } from '../inventory/outflow.js'
 import { Trade, type TradeStep } from '../inventory/trade.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { REMOTE_STORE } from '../stores/known-stores.js'
+import { OutdatedStamps } from './outdated-stamps.js'
 import { RemoteCarriedMarks } from './remote-carried-marks.js'
 import type { RemoteGames } from './remote-games.js'
 import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
@@ -90,9 +96,11 @@ export interface RemoteOpenOptions {
   readonly withholdUnsaved?: boolean | undefined
   /** The game only reconciles the save, and must not end the session of a login. */
   readonly ifStranded?: boolean | undefined
+  /** By key, how many the save holds of the items that `itemsToCount` has named. */
+  readonly held?: ReadonlyMap<string, bigint> | undefined
   readonly timeoutMs: number
   /** Stands for the request of the game, and is the same for all calls in it. */
-  readonly request: object
+  readonly request: { readonly instance?: string }
 }
 
 export interface RemoteSession {
@@ -106,9 +114,10 @@ export interface RemoteSession {
   /** The marks that every save has to carry until `reconcile` has an outcome for them. */
   readonly carried?: readonly string[]
   readonly isTakeOver?: boolean
+  /** The save is outdated, and its corrections do not make up for all of that. */
   readonly isOutdated?: boolean
-  /** What every save of the session carries, if its store compares revisions. */
-  readonly number?: string
+  /** What every save of the session carries. */
+  readonly number: string
 }
 
 interface FailingSession {
@@ -123,7 +132,11 @@ interface SettledMark {
   readonly outcome: FinishedHandover['state']
 }
 
-type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'outcomes'> & {
+type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isOutdated' | 'isTakeOver' | 'outcomes'> & {
+  /** Set for an outdated save of an engine, which has yet to be corrected by these moves. */
+  readonly lacked?: { readonly mark: SaveMark; readonly moves: readonly NetMove[] }
+  /** The number that the session's own follows, unless that is the one in the save. */
+  readonly follows?: SaveNumber
   /** The mark of a save that was handed over, whose owner is released once a newer save is stored. */
   readonly handedOver?: SaveMark | undefined
 } & (
@@ -132,9 +145,18 @@ type Loaded = Pick<RemoteSession, 'carried' | 'corrections' | 'isTakeOver' | 'ou
     | { readonly how: 'resumed'; readonly mark: Mark }
   )
 
+/** A request to open a save, as the node has read it. */
+interface Login extends RemoteOpenOptions, OpenRequestFacts {
+  readonly scope: string
+  readonly carried: readonly SaveMark[]
+  readonly number: SaveNumber | undefined
+}
+
 interface PendingOpen {
-  /** The text of the mark that is being loaded. */
+  /** Identifies the save that is being loaded. */
   readonly text: string
+  /** The items that the game has to count in its outdated save before it gets the outcome. */
+  uncounted?: readonly string[]
   /** Returns or throws the outcome, once there is one. */
   outcome?: () => Loaded
   /** Set while the handover waits for the game to ask again. It learns whether the game has asked for the same save. */
@@ -168,8 +190,7 @@ export class RemoteSessions {
    * removed with the session's first mark.
    */
   private readonly replaced = new WeakMap<Mark, { readonly save: SaveMark; readonly isUnchanged: boolean }>()
-  /** The number of each opening session, which the mesh hears of once a save has it. It goes with the session's first mark. */
-  private readonly numbers = new WeakMap<Mark, SaveNumber>()
+  private readonly outdatedStamps: OutdatedStamps
   private readonly carried: RemoteCarriedMarks
   private readonly recalls: RemoteRecalls
   /** Caches the latest parsed mark, because most operations name the same session as the one before. */
@@ -182,6 +203,7 @@ export class RemoteSessions {
     private readonly registry: SessionRegistry,
   ) {
     this.carried = new RemoteCarriedMarks(parts, channel, registry.stopped)
+    this.outdatedStamps = new OutdatedStamps(parts, channel)
     this.recalls = new RemoteRecalls(parts, channel)
     this.games = parts.games
     this.stranded = new StrandedSaves(parts, {
@@ -286,6 +308,11 @@ export class RemoteSessions {
     }
   }
 
+  /** The items whose amounts a pending `open` of this scope needs as `held`. */
+  itemsToCount(scope: CheckpointScope): Pick<SaveCorrection, 'item' | 'text'>[] | undefined {
+    return this.pendingOpens.get(scopeKey(scope))?.uncounted?.map(this.parts.describeItem)
+  }
+
   private admit(
     scope: CheckpointScope,
     save: RemoteSave | undefined,
@@ -315,35 +342,27 @@ export class RemoteSessions {
     }
     // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
     if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)
-    const { numbers, outdated } = this.parts
-    const number =
-      options.claimed && save?.number !== undefined ? parseSaveNumber(key, save.number) : undefined
-    // Only the first request is checked, because a later login may take the save from one that waits.
-    if (mark && mark.kind !== 'manual' && !this.pendingOpens.has(key) && isBehind(number, numbers.of(key)))
-      outdated.replaced(mark)
-    const isOutdated = mark !== undefined && mark.kind !== 'manual' && outdated.has(mark)
-    const facts: OpenRequestFacts = {
+    const { linkTo, numbers, outdated } = this.parts
+    const number = save?.number === undefined ? undefined : parseSaveNumber(key, save.number)
+    const ofSession = mark?.kind === 'manual' ? undefined : mark
+    // Only the first request of a claim is checked, because a later login may take the save from one that waits.
+    const isChecked = ofSession && !(options.claimed && this.pendingOpens.has(key))
+    if (isChecked && isBehind(number, numbers.of(key)) && !outdated.wasReplaced(ofSession))
+      outdated.replaced(ofSession)
+    const isOutdated = ofSession !== undefined && outdated.has(ofSession)
+    return this.performOpen({
       ...options,
+      scope: key,
       mark,
+      number,
+      carried,
       carriesMarks: carried.length > 0,
       isReconciling: this.owner.isReconciling(key),
       isOutdated,
-      equivalent: isOutdated ? outdated.equivalentOf(mark) : undefined,
-    }
-    const opened = this.performOpen(key, facts, carried, options)
-    const session =
-      opened && options.claimed ? this.numbered(key, opened, isOutdated ? undefined : number) : opened
-    if (!session || !isOutdated) return session
-    outdated.loaded(mark)
-    return { ...session, isOutdated }
-  }
-
-  private numbered(scope: string, session: RemoteSession, before: SaveNumber | undefined): RemoteSession {
-    const { host, log } = this.parts
-    const line = before?.line ?? Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
-    const number = { line, number: (before?.number ?? 0) + 1 }
-    this.numbers.set(log.remoteMark(scope)!, number)
-    return { ...session, number: printSaveNumber(number) }
+      equivalent: isOutdated ? outdated.equivalentOf(ofSession) : undefined,
+      dated: options.claimed ? undefined : datedSave(mark, number),
+      isOwnerLinked: ofSession !== undefined && linkTo(ofSession.owner) !== undefined,
+    })
   }
 
   /**
@@ -362,8 +381,7 @@ export class RemoteSessions {
         `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
       )
     const replaced = this.replaced.get(mark)
-    const number = this.numbers.get(mark)
-    if (number) this.parts.numbers.record(checkpoint.scope, number)
+    this.recordNumber(checkpoint.scope, mark)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
@@ -383,13 +401,25 @@ export class RemoteSessions {
       const { checkpoint } = this.parse(session)
       const mark = this.requireLive(checkpoint)
       // A resumed session also withholds for the earlier ones, until its first save.
-      const freesAny = position > mark.at || log.keptMarks(checkpoint.scope)[0] !== mark
+      const freesAny = position > mark.at || this.isUnsaved(checkpoint.scope, mark)
       if (!mark.withholds || stateOf(mark) !== 'open' || !freesAny) return
       host.requireWritable()
-      changeMarks(journal, [log.advancing(checkpoint, position, 'open')])
+      const advance = log.advancing(checkpoint, position, 'open')
+      this.recordNumber(checkpoint.scope, mark)
+      changeMarks(journal, [advance])
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
     }
+  }
+
+  /** The mesh hears of a session's number once its first save is stored. */
+  private recordNumber(scope: string, mark: Mark): void {
+    if (mark.saveNumber && this.isUnsaved(scope, mark)) this.parts.numbers.record(scope, mark.saveNumber)
+  }
+
+  /** Whether no save of the session is known to be stored. A resumed one is open before that, and keeps the earlier marks. */
+  private isUnsaved(scope: string, mark: Mark): boolean {
+    return stateOf(mark) === 'opening' || this.parts.log.keptMarks(scope)[0] !== mark
   }
 
   /**
@@ -444,68 +474,112 @@ export class RemoteSessions {
     return new Trade(this.parts, home, steps)
   }
 
-  private performOpen(
-    scope: string,
-    facts: OpenRequestFacts,
-    carried: readonly SaveMark[],
-    options: RemoteOpenOptions,
-  ): RemoteSession | undefined {
-    const action = chooseOpenAction(facts)
+  private performOpen(login: Login): RemoteSession | undefined {
+    const action = chooseOpenAction(login)
     switch (action.to) {
       case 'wait':
         return undefined
       case 'first-login':
-        return this.begin(scope, { how: 'loaded', corrections: [] }, options)
+        return this.begin(login, { how: 'loaded', corrections: [] })
       case 'load-closed':
-        return this.begin(scope, { how: 'loaded', corrections: [], handedOver: action.mark }, options)
+        return this.begin(login, loadedClosed(action.mark, login))
       case 'refuse-outdated':
         // This throws unless an operator has accepted the save.
         this.parts.outdated.refuse(action.mark)
-        return this.performOpen(scope, { ...facts, accept: true }, carried, options)
-      case 'resume-manual':
-        return this.poll(scope, action.mark.text, options, (pending) =>
-          this.loadManual(action.mark, options, pending),
-        )
-      case 'reconcile':
-        return this.poll(scope, action.mark.text, options, (pending) =>
-          this.load(action.mark, carried, options, pending),
-        )
-      case 'reconcile-equivalent':
-        return this.poll(scope, action.mark.text, options, async (pending) => ({
-          ...(await this.handOver(action.equivalent, carried, options, pending)),
-          handedOver: action.mark,
-        }))
+        return this.performOpen({ ...login, accept: true })
+      default: {
+        // What a load has found of a dated save is void once that is known to be outdated, or the game has restarted.
+        const text = login.dated
+          ? `${action.to} ${login.request.instance} ${login.mark!.text}`
+          : login.mark!.text
+        return this.poll(login, text, (pending) => this.loadBy(action, login, pending))
+      }
     }
+  }
+
+  private async loadBy(action: LoadAction, login: Login, pending: PendingOpen): Promise<Loaded> {
+    const { isOutdated } = login
+    switch (action.to) {
+      case 'resume-manual':
+        return this.loadManual(action.mark, login, pending)
+      case 'load-closed':
+        return loadedClosed(action.mark, login)
+      case 'reconcile':
+        return { ...(await this.load(action.mark, login, pending)), isOutdated }
+      case 'reconcile-equivalent':
+        return {
+          ...(await this.handOver(action.equivalent, login, pending)),
+          handedOver: action.mark,
+          isOutdated,
+        }
+      case 'check':
+        return this.check(action.save, login, pending)
+      case 'correct':
+        return this.correct(action.save, login, pending)
+    }
+  }
+
+  private async check(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
+    const { mark } = save
+    const loaded = mark.isClean ? loadedClosed(mark, login) : await this.load(mark, login, pending)
+    const isOutdated = mark.isClean
+      ? await this.outdatedStamps.isKnownToOwner(mark)
+      : loaded.outcomes?.some(isOfOutdatedSave)
+    return isOutdated ? this.correct(save, login, pending) : loaded
+  }
+
+  /** @throws SaveUnverifiableError if lines are missing and nobody has accepted the save */
+  private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
+    const { mark } = save
+    const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, (session) =>
+      this.handOver(session, login, pending, { makesUpFor: () => true }),
+    )
+    if (doubts.length === 0) {
+      const follows = this.outdatedStamps.latestNumber(save, lines)
+      return { how: 'loaded', corrections: [], handedOver: mark, lacked: { mark, moves }, follows }
+    }
+    if (!login.accept) this.parts.outdated.refuse(mark, describeDoubts(doubts, moves))
+    const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
+    return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
   }
 
   /** Starts to load the save with this mark, or begins its session if that has finished. */
   private poll(
-    scope: string,
+    login: Login,
     text: string,
-    options: RemoteOpenOptions,
     load: (pending: PendingOpen) => Promise<Loaded>,
   ): RemoteSession | undefined {
+    const { held, request, scope } = login
     const pending = this.pendingOpens.get(scope)
     if (!pending) this.startLoad(scope, text, load)
-    pending?.onAsked?.(pending.text === text, options.request)
+    pending?.onAsked?.(pending.text === text, request)
     if (!pending?.outcome) return undefined
+    if (pending.text === text && pending.uncounted?.some((item) => !held?.has(item))) return undefined
     this.pendingOpens.delete(scope)
     if (pending.text !== text) return undefined
     const loaded = pending.outcome()
     // Another server has taken the save since this one went back to it, so it has to be loaded anew.
     if (loaded.how === 'resumed' && this.parts.log.newestMark(scope) !== loaded.mark) return undefined
-    return this.begin(scope, loaded, options)
+    if (!loaded.lacked) return this.begin(login, loaded)
+    // A later session has been stored since the lines were read.
+    if (isBehind(loaded.follows, this.parts.numbers.of(scope))) return undefined
+    const { mark, moves } = loaded.lacked
+    const { corrections, isExact } = this.outdatedStamps.correct(mark.checkpoint, moves, held ?? new Map())
+    const outcomes = [{ state: 'reconciled', mark, corrections, undone: [] } as const]
+    return { ...this.begin(login, { ...loaded, corrections, outcomes }), isOutdated: !isExact }
   }
 
-  private begin(scope: string, loaded: Loaded, options: RemoteOpenOptions): RemoteSession {
-    const { claimed = false, withholdUnsaved = !claimed } = options
-    const { corrections, handedOver } = loaded
-    const { log, serverId } = this.parts
+  private begin(login: Login, loaded: Loaded): RemoteSession {
+    const { claimed = false, scope, withholdUnsaved = !claimed } = login
+    const { corrections, follows = login.number, handedOver, isOutdated } = loaded
+    const { host, log, outdated, serverId } = this.parts
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
     const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
+    const saveNumber = this.numberAfter(isOutdated ? undefined : follows)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
+      saveNumber,
       ...(withholdUnsaved && { withholds: true }),
     })
     const mark = log.require(facts)
@@ -514,6 +588,7 @@ export class RemoteSessions {
         save: handedOver,
         isUnchanged: loaded.how === 'loaded' && corrections.length === 0,
       })
+    if (isOutdated && handedOver) outdated.loaded(handedOver)
     const { text } = makeSaveMark({
       owner: serverId,
       kind: 'remote',
@@ -522,7 +597,17 @@ export class RemoteSessions {
       position: mark.at,
       hasRevision: claimed,
     })
-    return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open' }
+    const openedMs = Math.max(0, Math.floor(host.environment.clock.wallMs()))
+    const number = printSaveNumber(claimed ? saveNumber : { ...saveNumber, openedMs })
+    return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
+  }
+
+  private numberAfter(before: SaveNumber | undefined): SaveNumber {
+    if (before) return { line: before.line, number: before.number + 1 }
+    return {
+      line: Buffer.from(this.parts.host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'),
+      number: 1,
+    }
   }
 
   private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {
@@ -536,7 +621,10 @@ export class RemoteSessions {
       if (this.pendingOpens.get(scope) === pending) this.pendingOpens.delete(scope)
     }
     load(pending).then(
-      (loaded) => finish(() => loaded),
+      (loaded) => {
+        if (loaded.lacked) pending.uncounted = itemsToCount(loaded.lacked.moves)
+        return finish(() => loaded)
+      },
       (error: unknown) =>
         finish(() => {
           throw error
@@ -544,19 +632,14 @@ export class RemoteSessions {
     )
   }
 
-  private async load(
-    mark: SaveMark,
-    carried: readonly SaveMark[],
-    options: RemoteOpenOptions,
-    pending: PendingOpen,
-  ): Promise<Loaded> {
-    const untilMs = this.deadlineOf(options)
+  private async load(mark: SaveMark, login: Login, pending: PendingOpen): Promise<Loaded> {
+    const untilMs = this.deadlineOf(login)
     // A session that has lost a claimable save may still ask about its mark, which is harmless only after a finalisation.
     if (
       mark.owner === this.parts.serverId &&
       mark.kind === 'remote' &&
       !mark.hasRevision &&
-      carried.length === 0
+      !login.carriesMarks
     ) {
       // The handover refuses, or accepts, a save that this server cannot go back to.
       const resumed = await this.resume(mark.checkpoint, mark.position, untilMs, pending).catch(
@@ -567,31 +650,37 @@ export class RemoteSessions {
         return { ...resumed, outcomes: [{ state: 'reconciled', mark, corrections, undone }] }
       }
     }
-    return this.handOver(mark, carried, options, pending, untilMs)
+    return this.handOver(mark, login, pending, {
+      untilMs,
+      ...(login.dated && { makesUpFor: isOfOutdatedSave }),
+    })
   }
 
   /** Presents the save to the library's loader as a store that never changes. */
   private async handOver(
     mark: SaveMark,
-    carried: readonly SaveMark[],
-    options: RemoteOpenOptions,
+    login: Login,
     pending: PendingOpen,
-    untilMs = this.deadlineOf(options),
+    {
+      untilMs = this.deadlineOf(login),
+      ...ofGame
+    }: Pick<LoadingGame, 'makesUpFor'> & { untilMs?: number } = {},
   ): Promise<Loaded> {
-    const { scope } = mark.checkpoint
+    const { carried, scope } = login
     const state = wrapState(null, [], { mayBeTakenOver: isClaimable(mark), carried })
     const game = {
+      ...ofGame,
       read: async () => ({ state, mark: mark.text }),
       stopped: this.registry.stopped,
       ...(!isClaimable(mark) && { confirmWanted: () => this.confirmWanted(scope, pending) }),
     }
-    const accept = options.accept ? mark.text : undefined
+    const accept = login.accept ? mark.text : undefined
     const loaded = await new SaveLoader(
       this.parts,
       this.channel,
       scope,
       game,
-      { ...options, accept },
+      { ...login, accept },
       untilMs,
     ).load()
     const outcomes = [loaded.returned, loaded.handover].filter((outcome) => outcome !== undefined)
@@ -687,6 +776,10 @@ export class RemoteSessions {
       `the save session of ${scope} has ended: it was closed, or the save was opened again`,
     )
   }
+}
+
+function loadedClosed(mark: SaveMark, { isOutdated }: Login): Loaded {
+  return { how: 'loaded', corrections: [], handedOver: mark, isOutdated }
 }
 
 /** The state of a remote session is the stage of its mark, so that the journal restores it. */

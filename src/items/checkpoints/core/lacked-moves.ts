@@ -1,0 +1,125 @@
+/**
+ * Corrects an *outdated* save, which a later one has replaced, by the ledger lines that it lacks (invariant U22). It only takes
+ * back. Additions would grow with the traffic of a hopper loop, while the matching debts stayed on an empty chest.
+ */
+
+import { firstFew } from '../../../base/util/first-few.js'
+import { type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
+import type { StoredLine } from '../../../durable/ledger/entry.js'
+
+/** A game has to count each kind, so the deposits of further ones are left to the operator. */
+export const MAX_COUNTED_KINDS = 4_096
+const MAX_NAME_LENGTH = 80
+
+export type MoveLine = StoredLine & { readonly serverId: string }
+
+/** What the ledgers of all servers have of one scope since a time. */
+export interface ScopeLines {
+  /** The lines that have changed a storage, oldest first. A line `mayFollow` that time unless the clocks rule it out. */
+  readonly lines: readonly (MoveLine & { readonly mayFollow: boolean })[]
+  /** Why lines of a server may be missing. */
+  readonly doubts: readonly { readonly serverId: string; readonly message: string }[]
+}
+
+/** Whether a save lacks a move, or undefined if the line does not tell. */
+export type LineJudge = (line: MoveLine) => boolean | undefined
+
+/** What the storages have gained of one item from a save, or lost to it if negative. */
+export interface NetMove {
+  readonly item: string
+  readonly amount: bigint
+  /** The storage of the item's latest move. */
+  readonly storage: string
+  readonly world: string | undefined
+}
+
+export interface TakeBack {
+  /** What the save has to give up. */
+  readonly taken: readonly NetMove[]
+  /** What only an operator can decide: deposits that the save does not hold, and takes that it lacks. */
+  readonly left: readonly NetMove[]
+}
+
+interface SessionSave {
+  readonly checkpoint: MarkFacts
+  readonly position: number
+  readonly line: string
+  readonly number: number
+}
+
+/**
+ * A session begins level with all earlier ones. One with the same number has begun from the same save, so its moves are lacked too.
+ * No save knows of an undo in its own session, not even a late one that contains the original.
+ */
+export function judgeBySession({ checkpoint, line, number, position }: SessionSave): LineJudge {
+  return ({ marks, place, undoes }) => {
+    if (place?.line !== line) return undefined
+    if (marks?.[0] !== checkpoint.text) return place.session >= number
+    return undoes !== undefined || place.operation >= position
+  }
+}
+
+/** The marks of one server follow each other in time. A move of several scopes does not say which save held its items. */
+export function judgeByCheckpoint({ madeMs, scope }: MarkFacts): LineJudge {
+  return ({ marks, scopes }) => {
+    const followed = marks?.map(parseMark).find((mark) => mark?.facts.scope === scope)
+    if (!followed) return undefined
+    if (followed.facts.madeMs < madeMs) return false
+    return scopes?.length === 1 ? true : undefined
+  }
+}
+
+/** Sums over all storages and containers, since the items may have gone from one to another. */
+export function netMoves(lines: readonly MoveLine[], presentKey: (item: string) => string): NetMove[] {
+  const sums = new Map<string, NetMove>()
+  for (const { amount, item: key, storage, type, world } of lines) {
+    const item = presentKey(key)
+    const before = sums.get(item)?.amount ?? 0n
+    sums.set(item, { item, amount: before + (type === 'deposit' ? amount : -amount), storage, world })
+  }
+  return [...sums.values()].filter(({ amount }) => amount !== 0n)
+}
+
+/** The items that a game has to count in its save. */
+export function itemsToCount(moves: readonly NetMove[]): string[] {
+  return moves.flatMap(({ amount, item }) => (amount > 0n ? [item] : [])).slice(0, MAX_COUNTED_KINDS)
+}
+
+export function takeBack(moves: readonly NetMove[], held: ReadonlyMap<string, bigint>): TakeBack {
+  const [taken, left]: [NetMove[], NetMove[]] = [[], []]
+  for (const move of moves) {
+    const most = held.get(move.item) ?? 0n
+    const amount = move.amount < most ? move.amount : most
+    const rest = amount > 0n ? move.amount - amount : move.amount
+    if (amount > 0n) taken.push({ ...move, amount })
+    if (rest !== 0n) left.push({ ...move, amount: rest })
+  }
+  return { taken, left }
+}
+
+/** Continues a sentence about the outdated save. */
+export function describeTakeBack({ left, taken }: TakeBack): string {
+  const [doubled, missing] = [listOf(left, 1n), listOf(left, -1n)]
+  return [
+    taken.length > 0
+      ? `has given up ${listOf(taken, 1n)}, which the storages have got since`
+      : 'was loaded unchanged',
+    doubled && `it does not hold ${doubled} that it has deposited since, which may exist twice`,
+    missing && `it lacks ${missing} that it has taken since, which may be lost`,
+  ]
+    .filter(Boolean)
+    .join('; ')
+}
+
+/** Says why the save cannot be corrected, and what the lines that were found have to tell. */
+export function describeDoubts(doubts: readonly string[], moves: readonly NetMove[]): string {
+  const doubled = listOf(moves, 1n)
+  const found =
+    doubled && `. By the other lines it has deposited ${doubled} since, which exist twice if it holds them`
+  return `ledger lines are missing to correct it: ${firstFew(doubts, 3)}${found}`
+}
+
+function listOf(moves: readonly NetMove[], sign: bigint): string {
+  const listed = moves.filter(({ amount }) => sign * amount > 0n)
+  return firstFew(listed.map(({ amount, item }) => `${sign * amount} ${item.slice(0, MAX_NAME_LENGTH)}`))
+}

@@ -1,0 +1,38 @@
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
+import type { CheckpointParts } from './checkpoint-parts.js'
+import { type LineJudge, type MoveLine, type NetMove, netMoves } from './core/lacked-moves.js'
+
+export interface OutdatedSave {
+  readonly checkpoint: MarkFacts
+  readonly owner: string
+  /** A wall time of the owner that is no later than the save. */
+  readonly sinceMs: number
+  readonly lacks: LineJudge
+  /** A checkpoint stays on its server, so another one's scope of that name is a different save. */
+  readonly staysOnOwner?: boolean
+}
+
+export interface LackedLines {
+  readonly lines: readonly MoveLine[]
+  readonly moves: readonly NetMove[]
+  /** Unless it is empty, the save must not be corrected, since a missing take would make it give up too much. */
+  readonly doubts: readonly string[]
+}
+
+/** Reads the lines that an outdated save lacks from the ledgers of all servers. @throws DiskError */
+export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave): Promise<LackedLines> {
+  const { checkpoint, lacks, owner, sinceMs } = save
+  const matters = ({ serverId }: { readonly serverId: string }) => !save.staysOnOwner || serverId === owner
+  const read = await parts.linesSince(checkpoint, sinceMs)
+  const all = read.lines.filter(matters)
+  const unordered = all.filter((line) => line.mayFollow && lacks(line) === undefined)
+  const doubts = read.doubts.filter(matters).map(({ message }) => message)
+  for (const server of new Set(unordered.map(({ serverId }) => serverId)))
+    doubts.push(`server ${server} has moves whose lines do not say whether they follow the save`)
+  // A session may last for weeks, and a gap before the last move that its save contains hides nothing.
+  const contained = all.findLast((line) => line.serverId === owner && lacks(line) === false)
+  if (doubts.length > 0 && contained && contained.timeMs > sinceMs)
+    return readLackedLines(parts, { ...save, sinceMs: contained.timeMs })
+  const lines = all.filter(lacks)
+  return { lines, moves: netMoves(lines, parts.presentKey), doubts }
+}

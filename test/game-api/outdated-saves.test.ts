@@ -1,0 +1,175 @@
+// An outdated save of an engine is corrected by taking back only (U22).
+import t, { type Test } from 'tap'
+import { adminAccess } from '../../src/node/access/admin.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
+import { TestMesh } from '../../src/testing/test-mesh.js'
+import { gameOf, type Json, move } from './virtual-game.js'
+
+interface Save {
+  readonly held: number
+  readonly mark?: string
+  readonly position?: number
+  readonly number?: string
+  readonly closed?: boolean
+}
+
+const scope = { player: 'bob' }
+
+/** Three servers, and the steps of a game that follows the manual. */
+async function network(t: Test) {
+  const mesh = new TestMesh()
+  t.teardown(() => mesh.stop())
+  const [a, b, c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
+  await mesh.pass(5_000)
+  const call = (node: MeshNode, operation: object) => gameOf(mesh, node).call(operation)
+
+  async function open(node: MeshNode, { held, ...stamp }: Save, more = {}): Promise<Json> {
+    for (let counted = {}; ; await mesh.pass(20)) {
+      const result = await call(node, { op: 'saves.open', scope, ...stamp, ...counted, ...more })
+      if (!result.pending) return result
+      if (result.count) counted = { held: result.count.map(({ key }: Json) => ({ key, amount: held })) }
+    }
+  }
+  async function confirm(node: MeshNode, save: Save): Promise<Save> {
+    const { closed = false, mark, position } = save
+    await call(node, { op: 'saves.confirm', session: mark, position, closed })
+    return save
+  }
+  /** Leaves the first save unconfirmed. */
+  async function load(node: MeshNode, save: Save): Promise<Save> {
+    const { corrections, error, mark, number, position } = await open(node, save)
+    if (error) throw new Error(error.message)
+    const held = corrections.reduce((sum: number, { amount }: Json) => sum + Number(amount), save.held)
+    return { held, mark, position, number }
+  }
+  async function moved(node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64): Promise<Save> {
+    const { amount, position } = await call(node, move(op, 'gem', wanted, { session: save.mark }))
+    return { ...save, position, held: save.held + Number(amount) * (op === 'take' ? 1 : -1) }
+  }
+  const login = async (node: MeshNode, save: Save) => confirm(node, await load(node, save))
+  const saved = async (node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64) =>
+    confirm(node, await moved(node, save, op, wanted))
+  const logout = (node: MeshNode, save: Save) => confirm(node, { ...save, closed: true })
+  const stock = () => mesh.pass(2_000).then(() => Number(c.storage('vault').quantity('gem')))
+  const findings = async (node: MeshNode) => {
+    const access = adminAccess(node)
+    const monitor = access.startMonitor()
+    const { health } = await mesh.passUntil(access.judgeMesh(monitor)).finally(() => monitor.stop())
+    return JSON.stringify(health.findings)
+  }
+  return { mesh, a, b, c, call, open, load, login, moved, saved, logout, stock, findings }
+}
+
+for (const closed of [true, false])
+  for (const [visit, held] of [
+    ['has stored nothing', 0],
+    ['has logged out', 0],
+    ['has taken the items again', 64],
+  ] as const)
+    t.test(`a late ${closed ? 'closed' : 'open'} save, after a session that ${visit}`, async (t) => {
+      const { a, b, c, load, login, logout, moved, saved, stock } = await network(t)
+      const stored = await saved(a, await login(a, { held: 64 }), 'insert')
+      const late = { ...(await moved(a, stored, 'take')), closed }
+      if (visit === 'has stored nothing') await load(b, stored)
+      else if (visit === 'has logged out') await logout(b, await login(b, stored))
+      else await logout(b, await saved(b, await login(b, stored), 'take'))
+      t.strictSame([(await login(c, late)).held, await stock()], [held, 64 - held])
+    })
+
+t.test('the same rollback takes the same items back each time, and the corrected save nothing', async (t) => {
+  const { a, b, login, open, saved, stock } = await network(t)
+  const copy = await login(a, { held: 64 })
+  await saved(a, copy, 'insert', 40)
+  for (const node of [a, a, b]) t.equal((await login(node, copy)).held, 24)
+  const corrected = await saved(b, await login(b, copy), 'insert', 4)
+  await saved(b, corrected, 'insert', 5)
+  const newest = await login(a, corrected)
+  t.strictSame([newest.held, await stock()], [15, 49])
+  t.match(await open(b, newest), { corrections: [], outdated: undefined })
+})
+
+t.test('the unconfirmed moves of the replaced session are undone, and it ends', async (t) => {
+  const { a, b, c, call, login, logout, moved, saved, stock } = await network(t)
+  const copy = await logout(a, await login(a, { held: 64 }))
+  const playing = await moved(b, await saved(b, await login(b, copy), 'insert'), 'take', 30)
+  t.strictSame([(await login(c, copy)).held, await stock()], [0, 64])
+  t.match(await call(b, move('take', 'gem', 1, { session: playing.mark })), {
+    error: { code: 'SCOPE_CLOSED' },
+  })
+  t.strictSame(b.saves.unreconciled(), [])
+})
+
+t.test(
+  'a save gives up at most what it holds, gets nothing, and the operator hears of the rest',
+  async (t) => {
+    const { a, findings, login, open, saved } = await network(t)
+    const poor = await login(a, { held: 10 })
+    const emptied = await saved(a, { ...poor, held: 64 }, 'insert')
+    await saved(a, emptied, 'take', 20)
+    t.match(await open(a, poor), { corrections: [{ amount: '-10' }], outdated: true })
+    t.match(await findings(a), /has given up 10 minecraft:gem.*does not hold 34 minecraft:gem/)
+    t.match(await open(a, emptied), { corrections: [], outdated: true })
+    t.match(await findings(a), /lacks 20 minecraft:gem/)
+  },
+)
+
+t.test('missing lines refuse the save with their cause, and change nothing', async (t) => {
+  const { a, call, findings, login, mesh, open, saved } = await network(t)
+  const copy = await login(a, { held: 64 })
+  const newest = await saved(a, copy, 'insert')
+  mesh.crash('b')
+  await mesh.pass(60_000)
+  const cause = /server b did not answer.*deposited 64 minecraft:gem since, which exist twice/
+  t.match(await open(a, copy), { error: { code: 'SAVE_UNVERIFIABLE', message: cause } })
+  t.match(await findings(a), cause)
+  t.match(await call(a, move('take', 'gem', 1, { session: newest.mark })), { amount: '1' })
+  t.match(await open(a, copy, { accept: true }), { corrections: [], outdated: true })
+})
+
+t.test('the moves of a session that has lost the number refuse a save from before it', async (t) => {
+  const { a, login, open, saved } = await network(t)
+  const copy = await login(a, { held: 64 })
+  const { number: _dropped, ...ofEarlierClient } = await saved(a, copy, 'insert')
+  await saved(a, await login(a, ofEarlierClient), 'take')
+  t.match(await open(a, copy), { error: { message: /lines do not say whether they follow/ } })
+})
+
+t.test('a gap refuses a save unless that contains a later move', async (t) => {
+  const { a, login, mesh, open, saved } = await network(t)
+  const before = await login(a, { held: 64 })
+  mesh.crash('a')
+  const again = await mesh.start('a')
+  await mesh.pass(20_000)
+  const after = await saved(again, before, 'insert', 4)
+  await saved(again, after, 'insert', 10)
+  t.match(await open(again, before), { error: { message: /has a gap \(crash\)/ } })
+  t.equal((await login(again, after)).held, 50)
+})
+
+t.test('a checkpoint that a later commit has replaced is corrected if the game counts', async (t) => {
+  const { a, mesh } = await network(t)
+  const world = { world: 'overworld' }
+  const vault = a.storage('vault')
+  const commit = async () => {
+    const { durable, mark } = a.checkpoints.begin(world)
+    await mesh.passUntil(durable)
+    a.checkpoints.commit(mark)
+    return { scope: world, mark }
+  }
+  await commit()
+  vault.deposit('ore', 5, { scope: world })
+  const copy = await commit()
+  vault.deposit('gem', 64, { scope: world })
+  vault.tryWithdraw('ore', 2, { scope: world })
+  await commit()
+  vault.deposit('gem', 7, { scope: world })
+  await t.rejects(mesh.passUntil(a.checkpoints.reconcile(copy, 'undo')), { code: 'CHECKPOINT_TOO_OLD' })
+  t.match(await mesh.passUntil(a.checkpoints.reconcile(copy, 'undo', { count: () => 60 })), {
+    operations: [{ outcome: 'undone' }],
+    remaining: [{ item: 'minecraft:gem', deposited: 60n, withdrawn: 0n }],
+    uncorrected: [
+      { item: 'minecraft:gem', deposited: 4n },
+      { item: 'minecraft:ore', withdrawn: 2n },
+    ],
+  })
+})
