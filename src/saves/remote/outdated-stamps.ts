@@ -7,6 +7,7 @@ import {
   takeBack,
 } from '../../items/checkpoints/core/lacked-moves.js'
 import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacked-lines.js'
+import type { FinishedHandover } from '../core/handover.js'
 import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { CONFIRMED_POSITION, makeSaveMark, type SaveMark } from '../core/save-mark.js'
@@ -36,7 +37,10 @@ export class OutdatedStamps {
    * no more, and so that their unconfirmed ones are undone exactly.
    * @throws DiskError, and what `handOver` throws
    */
-  async lackedBy(save: DatedSave, handOver: (session: SaveMark) => Promise<unknown>): Promise<LackedLines> {
+  async lackedBy(
+    save: DatedSave,
+    handOver: (session: SaveMark) => Promise<FinishedHandover | undefined>,
+  ): Promise<LackedLines> {
     const { mark, number } = save
     const { checkpoint, owner } = mark
     const lacks = judgeBySession({ ...mark, ...number })
@@ -45,7 +49,7 @@ export class OutdatedStamps {
     const sessions = this.latestSessions(checkpoint.scope, before.lines)
     if (before.doubts.length > 0 || sessions.length === 0) return before
     for (const session of sessions) {
-      await handOver(session)
+      if ((await handOver(session))?.state !== 'reconciled') continue
       // The lines have its corrections too, so no save has to store them first.
       void this.channel.ask({ step: 'release', mark: session, offset: 0 })
     }

@@ -532,7 +532,9 @@ export class RemoteSessions {
   private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
     const { mark } = save
     const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, (session) =>
-      this.handOver(session, login, pending, { makesUpFor: () => true }),
+      this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
+        outcomes?.at(-1),
+      ),
     )
     if (doubts.length === 0) {
       const follows = this.outdatedStamps.latestNumber(save, lines)
