@@ -559,7 +559,30 @@ public final class InventorySession implements AutoCloseable {
         Map<String, Object> fields = loaded.openingOf(scope);
         fields.put("accept", options.accepts());
         fields.putAll(ofSaver);
-        context.poll("saves.open", fields, ASK_AGAIN_MS, result -> opened(loaded, result), failure -> awaits(loaded, failure));
+        context.poll("saves.open", pending -> withHeld(fields, pending, loaded), Map.of(), ASK_AGAIN_MS,
+                result -> opened(loaded, result), failure -> awaits(loaded, failure));
+    }
+
+    /** The node takes no more from an outdated save than that holds, so it asks for a count. */
+    private Map<String, Object> withHeld(Map<String, Object> fields, Map<String, Object> pending, Stamp loaded) {
+        if (!pending.containsKey("count")) {
+            return fields;
+        }
+        Map<String, Object> counted = new LinkedHashMap<>(fields);
+        counted.put("held", Json.objects(pending.get("count")).stream()
+                .map(each -> Json.fields("key", each.get("key"), "amount", held(Item.fromJson(each), loaded)))
+                .toList());
+        return counted;
+    }
+
+    /** An inventory may take an incomplete item for the plain one, and what it cannot count is left to the operator. */
+    private long held(Item item, Stamp loaded) {
+        try {
+            return item.isComplete() ? Math.max(0, account.count(item) + loaded.account().getOrDefault(item, 0L)) : 0;
+        } catch (RuntimeException failure) {
+            Workers.LOG.log(Level.ERROR, "the inventory of " + scope + " cannot count " + item, failure);
+            return 0;
+        }
     }
 
     /** Nothing fences an engine's write, so taking such a save from a silent server could double items. */

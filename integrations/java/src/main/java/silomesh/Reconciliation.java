@@ -21,7 +21,7 @@ public record Reconciliation(String serverId, Outcome outcome, Map<Item, Long> u
         UNVERIFIABLE,
         /** The server has left the mesh. */
         OWNER_RETIRED,
-        /** The save is an older copy of one that a later session has replaced. */
+        /** The save is an older copy, and taking items back from it has not made up for that. */
         OUTDATED
     }
 

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
 /**
  * What the parts of an {@link InventorySession} share. {@code end} ends the session with a failure, and {@code close} does
@@ -33,26 +34,27 @@ record SessionContext(
 
     /** Repeats a call while its answer is pending, and passes the result on unless the session has ended. */
     void poll(String name, Map<String, Object> fields, long everyMs, Consumer<Map<String, Object>> then) {
-        poll(name, fields, everyMs, then, failure -> false);
+        poll(name, pending -> fields, Map.of(), everyMs, then, failure -> false);
     }
 
-    /** The same, but it also repeats the call after a failure that {@code isPassing} accepts. */
+    /** The same, with fields that depend on the {@code previous} answer. It also repeats the call after a failure that {@code isPassing} accepts. */
     void poll(
             String name,
-            Map<String, Object> fields,
+            UnaryOperator<Map<String, Object>> fieldsAfter,
+            Map<String, Object> previous,
             long everyMs,
             Consumer<Map<String, Object>> then,
             Predicate<Throwable> isPassing) {
         if (!isLive.getAsBoolean()) {
             return;
         }
-        Runnable again = () -> poll(name, fields, everyMs, then, isPassing);
-        endIfFailed(thread.call(name, fields).handle((result, failure) -> {
+        endIfFailed(thread.call(name, fieldsAfter.apply(previous)).handle((result, failure) -> {
             if (failure != null && !isPassing.test(failure)) {
                 throw new CompletionException(failure);
             }
             if (failure != null || result.containsKey("pending")) {
-                later(failure == null ? everyMs : AFTER_FAILURE_MS, again);
+                later(failure == null ? everyMs : AFTER_FAILURE_MS,
+                        () -> poll(name, fieldsAfter, failure == null ? result : Map.of(), everyMs, then, isPassing));
             } else if (isLive.getAsBoolean()) {
                 then.accept(result);
             }

@@ -79,8 +79,8 @@ final class SessionTest extends NodeFixture {
         await(session.storage("unloaded").insert(GOLD, 5));
         session.close();
         await(mesh.storage("unloaded").totals());
-        assertEquals("SAVE_UNVERIFIABLE", codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()),
-                "the node need not keep the moves of an unloaded chest");
+        await(InventorySession.open(mesh, scope, older.stamp, older).ready());
+        assertEquals(List.of(0L, 5L), both("unloaded", older), "the moves of an unloaded chest are final");
     }
 
     @Test
@@ -102,8 +102,8 @@ final class SessionTest extends NodeFixture {
         assertEquals(List.of(false, 1), List.of(released.isDone(), chest.saves), "it waits for an autosave, and asks for none");
         autosave(mesh);
         await(released);
-        assertEquals("SAVE_UNVERIFIABLE", codeOf(InventorySession.open(mesh, scope, older.stamp, older).ready()),
-                "and after the save the node has released it");
+        await(InventorySession.open(mesh, scope, older.stamp, older).ready());
+        assertEquals(List.of(0L, 4L), both("broken", older), "and after the save its take is final");
     }
 
     @Test
