@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  * @param carried the marks of sessions that were taken over, and that their servers have yet to reconcile
  * @param holder the client that has the save open and closes it on request, or null; earlier clients ignore it
  * @param replaced in a store, the last mark that the save has had of each other server, newest first; earlier clients drop them
- * @param number in a store, the node's count of the save's sessions, by which every server tells an older copy; or null
+ * @param number the node's count of the save's sessions, by which every server tells an older copy; or null
  * @param untold the corrections that have entered the account while the player was away; earlier clients drop them
  */
 record Stamp(
@@ -34,6 +34,11 @@ record Stamp(
     private static final long VERSION = 1;
     /** Earlier clients would drop the carried marks, so a stamp that has any is in a format that they refuse. */
     private static final long CARRYING_VERSION = 2;
+    /**
+     * The version of the fields that a client may drop without harm, so that it can still load a stamp with a later one. Version 1
+     * adds {@code number} and {@code untold}.
+     */
+    private static final long MINOR_VERSION = 1;
     private static final int MOST_REPLACED = 8;
 
     Stamp(String mark, Long position, boolean isClosed, boolean isTorn, Map<Item, Long> account, List<String> carried,
@@ -118,6 +123,7 @@ record Stamp(
     String text() {
         return Json.write(Json.fields(
                 "siloMesh", carried.isEmpty() ? VERSION : CARRYING_VERSION,
+                "minor", number == null && untold.isEmpty() ? null : MINOR_VERSION,
                 "mark", mark,
                 "position", position,
                 "closed", isClosed ? true : null,

@@ -9,10 +9,14 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** The list of replaced marks is optional in format 1, because a new format would shut earlier clients out of every save. */
+/** Later fields are optional in format 1, because a new format would shut earlier clients out of every save. */
 class StampTest {
     private static final String WITHOUT_LIST = "{\"siloMesh\":1,\"mark\":\"mark1:lobby:a\",\"position\":3}";
     private static final String WITH_LIST = "{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"replaced\":[\"mark1:lobby:a\"]}";
+    /** Saves hold this text, so it never changes. */
+    private static final String MINOR_1 = """
+            {"siloMesh":1,"minor":1,"mark":"mark1:mine:b","position":0,"number":"0123456789ab:7",\
+            "untold":[[{"key":"a:gem","id":"a:gem","shortId":"a:gem"},-3]]}""";
 
     @Test
     void aStampWithoutTheListDescendsOnlyFromItself() {
@@ -22,17 +26,17 @@ class StampTest {
     }
 
     @Test
-    void theNumberIsOptionalAndSurvivesBeingStored() {
-        assertNull(Stamp.parse(WITHOUT_LIST).number());
-        Stamp stamp = Stamp.parse("{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"number\":\"0123456789ab:7\"}");
-        assertEquals("0123456789ab:7", Stamp.parse(stamp.bytes()).number());
+    void minorVersion1AddsTheNumberAndTheUntoldCorrections() {
+        Stamp stamp = Stamp.parse(MINOR_1);
+        assertEquals(List.of("0123456789ab:7", Map.of(Item.of("a:gem"), -3L)), List.of(stamp.number(), stamp.untold()));
+        assertEquals(MINOR_1, stamp.text());
     }
 
     @Test
-    void untoldCorrectionsAreOptionalAndSurviveBeingStored() {
-        assertEquals(Map.of(), Stamp.parse(WITHOUT_LIST).untold());
-        Stamp stamp = Stamp.parse("{\"siloMesh\":1,\"mark\":\"mark1:mine:b\",\"position\":0,\"untold\":[[{\"key\":\"a:gem\",\"id\":\"a:gem\",\"shortId\":\"a:gem\"},-3]]}");
-        assertEquals(Map.of(Item.of("a:gem"), -3L), Stamp.parse(stamp.bytes()).untold());
+    void aStampWithoutThoseFieldsKeepsItsText() {
+        Stamp stamp = Stamp.parse(WITHOUT_LIST);
+        assertNull(stamp.number());
+        assertEquals(List.of(Map.of(), WITHOUT_LIST), List.of(stamp.untold(), stamp.text()));
     }
 
     @Test
