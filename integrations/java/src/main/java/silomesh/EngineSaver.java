@@ -4,7 +4,6 @@ import java.lang.System.Logger.Level;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 
@@ -14,8 +13,6 @@ import java.util.function.BiConsumer;
  * the players with whom it has exchanged items, so one is asked for only at an arrival and at a departure.
  */
 final class EngineSaver extends Saver {
-    /** A move that is unsaved for so long shows that the game has stopped reporting its autosaves. */
-    private static final long LONGEST_UNSAVED_NANOS = TimeUnit.MINUTES.toNanos(15);
     private static final long SAVE_AGAIN_MS = 1_000;
     /** The most that an NBT string holds. */
     private static final int MOST_STRING_BYTES = 65_535;
@@ -93,7 +90,7 @@ final class EngineSaver extends Saver {
         if (hasMissedSave) {
             throw overdue("the engine has failed to save " + session.scope() + ", which can move items again once it is saved");
         }
-        if (unsavedNanos != null && System.nanoTime() - unsavedNanos > LONGEST_UNSAVED_NANOS) {
+        if (unsavedNanos != null && autosaves.isOverdue(unsavedNanos)) {
             throw overdue("no autosave has had the moves of " + session.scope()
                     + " for 15 minutes; report each one with SiloMeshClient.autosave");
         }

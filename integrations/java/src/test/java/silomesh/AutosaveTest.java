@@ -15,6 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -72,6 +73,19 @@ final class AutosaveTest extends NodeFixture {
         assertEquals("SAVE_OVERDUE", codeOf(honest.insert(GEM, 1)), "an autosave that fails has missed everybody");
         await(autosave(mesh));
         assertEquals(List.of(10L, 1L), List.of(takeAll("missed"), await(session.storage("missed").insert(GEM, 1))));
+    }
+
+    @Test
+    void aSessionWithoutAnAutosaveFor15MinutesMovesNothingUntilTheNext() throws Exception {
+        SessionStorage vault = open(mesh, Scope.player("overdue"), gems(64)).storage("overdue");
+        await(vault.insert(GEM, 1));
+        mesh.autosaves().clock = () -> System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
+        assertEquals(1, await(vault.insert(GEM, 1)));
+        mesh.autosaves().clock = () -> System.nanoTime() + TimeUnit.MINUTES.toNanos(16);
+        Exception refusal = assertThrows(ExecutionException.class, () -> await(vault.insert(GEM, 1)));
+        assertTrue(refusal.getCause().getMessage().matches("SAVE_OVERDUE: .*report each one with SiloMeshClient.autosave"));
+        await(autosave(mesh));
+        assertEquals(List.of(2L, 1L), List.of(takeAll("overdue"), await(vault.insert(GEM, 1))));
     }
 
     @Test
