@@ -56,21 +56,22 @@ t.test('the Luanti mod', async (t) => {
     new URL('../../../integrations/debt-cases.json', import.meta.url),
     join(directory, 'debt-cases.json'),
   )
-  const takeOfEve = async () => {
-    const ofEve = node.storage('vault:eve')
-    await until(() => ofEve.quantity('silo_mesh_test:ticket'), { is: 7n })
-    t.notOk(ofEve.tryWithdraw('silo_mesh_test:ticket', 7), 'a deposit is withheld until the map is saved')
-    await until(() => ofEve.tryWithdraw('silo_mesh_test:ticket', 7))
-    await writeFile(join(directory, 'taken'), '')
+  const takeDeposit = async (owner: string, signal: string) => {
+    const storage = node.storage(`vault:${owner}`)
+    await until(() => storage.quantity('silo_mesh_test:ticket'), { is: 7n })
+    t.notOk(storage.tryWithdraw('silo_mesh_test:ticket', 7), 'a deposit is withheld until the map is saved')
+    await until(() => storage.tryWithdraw('silo_mesh_test:ticket', 7))
+    await writeFile(join(directory, signal), '')
   }
   pretend('loading')
-  const lines = await linesOf(await game.install({ directory, url }, true), (line) => {
+  const command = await game.install({ directory, url }, true)
+  const lines = await linesOf(command, (line) => {
     if (line.includes('"a loading node"')) pretend('refused')
     if (line.includes('"a refused node"')) pretend('ready')
-    if (line.includes('"a distant part of the map"')) takeOfEve().catch(t.threw.bind(t))
+    if (line.includes('"a distant chest of eve"')) takeDeposit('eve', 'taken').catch(t.threw.bind(t))
     if (line.includes('"new token"')) void changeToken().then(() => own.deposit('former:ticket', 5))
   })
-  t.match(lines.at(-1), /a chest refills/, lines.join(' '))
+  t.match(lines.at(-1), /a deposit before the stop/, lines.join(' '))
   t.same([own.quantity('silo_mesh_test:ticket'), own.quantity('former:ticket')], [99n, 0n])
   t.equal(vault.quantity('silo_mesh_test:ticket'), 11n)
   t.equal(vault.quantity('minecraft:diamond'), 1n)
@@ -80,4 +81,7 @@ t.test('the Luanti mod', async (t) => {
     op === 'take' ? [`${String(by).split(':')[0]} ${machine}`] : [],
   )
   t.same(new Set(takers), new Set(['sam undefined', 'machine refill']), 'only a refill names a machine')
+
+  const [restarted] = await Promise.all([linesOf(command), takeDeposit('ida', 'taken after the restart')])
+  t.match(restarted.at(-1), /rolled back is corrected/, restarted.join(' '))
 })

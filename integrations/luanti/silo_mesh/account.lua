@@ -33,6 +33,22 @@ function accounts.is_owed_any(meta)
 	return false
 end
 
+-- How many of an item the inventory and the account hold together.
+function accounts.held(meta, item)
+	local identity = items.identity(item)
+	local entry = accounts.read(meta)[identity]
+	local count = entry and entry.count or 0
+	for _, stacks in pairs(meta:get_inventory():get_lists()) do
+		for _, stack in ipairs(stacks) do
+			local stacked = items.from_stack(stack)
+			if stacked and items.identity(stacked) == identity then
+				count = count + stack:get_count()
+			end
+		end
+	end
+	return math.max(count, 0)
+end
+
 local function pay_out(inventory, list, account, item, count)
 	local stack = items.to_stack(item)
 	while count > 0 do

@@ -92,7 +92,16 @@ local function begin_anew(state, meta, reason)
 	scopes.begin_anew(state.pos, meta)
 end
 
-local function open(state, meta)
+-- The storage takes no more from an outdated save than that holds, so it asks for a count.
+local function count_held(meta, counted)
+	local held = {}
+	for index, item in ipairs(counted) do
+		held[index] = { key = item.key, amount = item.incomplete and 0 or accounts.held(meta, item) }
+	end
+	return held
+end
+
+local function open(state, meta, counted)
 	local mark = meta:get("mark")
 	-- Opening it here would end the session of the world that this one was copied from.
 	if mark and not mark:find("mark1:" .. client.server_id() .. ":", 1, true) then
@@ -100,17 +109,26 @@ local function open(state, meta)
 	end
 	state.is_busy = true
 	confirmations.cancel(state.scope)
-	local position = mark and tonumber(meta:get_string("position"))
-	client.call({ op = "saves.open", scope = { world = state.scope }, mark = mark, position = position }, function(result)
+	local opening = {
+		op = "saves.open",
+		scope = { world = state.scope },
+		mark = mark,
+		position = mark and tonumber(meta:get_string("position")),
+		number = mark and meta:get("number"),
+		held = counted and count_held(meta, counted),
+	}
+	client.call(opening, function(result)
 		answer(state, function(present)
 			if result.pending then
-				open(state, present)
+				open(state, present, result.count)
 			elseif result.mark then
 				for _, correction in ipairs(result.corrections) do
 					minetest.log("action", ("[silo_mesh] %s is corrected by %s %s"):format(
 						minetest.pos_to_string(state.pos), correction.amount, correction.item.id))
 				end
 				state.is_open, state.is_ready = true, result.ready
+				present:set_string("number", result.number or "")
+				present:mark_as_private("number")
 				store(state, present, result.mark, result.position, result.corrections)
 			elseif FINAL_ERRORS[result.error.code] then
 				begin_anew(state, present, result.error.message)

@@ -1,7 +1,9 @@
 -- Uses the chest's formspec as a player would, and prints each step that has succeeded. The storage begins with
 -- 40 kinds of tickets and an item of another game, and has room for 10 more items.
 -- The test has left a chest of version 0.2 in the file `former.lua`.
-local CHEST = vector.new(1, 1, 1)
+local CHEST, INACTIVE = vector.new(1, 1, 1), vector.new(500, 1, 1)
+-- What the first start of the world leaves for the second.
+local notes = minetest.get_mod_storage()
 
 minetest.register_craftitem("silo_mesh_test:ticket", { description = "Ticket" })
 
@@ -150,22 +152,54 @@ local function moved_before_a_crash(origin)
 	assert(keeps_scope(origin:offset(0, 2, 0)), "a chest that was moved before a crash has lost its session")
 end
 
--- No player is near this chest, so it gets no visit after its deposit. The test creates a file once it has the items.
-local function inactive_chest(pos)
+local function world_has(name)
+	return function()
+		local file = io.open(minetest.get_worldpath() .. "/" .. name)
+		return file and file:close()
+	end
+end
+
+-- No player is near this chest, so it gets no visit after its deposit has begun. Returns its metadata of that moment.
+local function distant_deposit(pos, owner)
 	local is_emerged = false
 	minetest.emerge_area(pos, pos, function() is_emerged = true end)
-	await("a distant part of the map", function() return is_emerged end)
+	await("a distant chest of " .. owner, function() return is_emerged end)
 	local inventory = place(pos, "silo_mesh:personal_chest")
-	minetest.get_meta(pos):set_string("owner", "eve")
+	minetest.get_meta(pos):set_string("owner", owner)
 	inventory:add_item("main", "silo_mesh_test:ticket 7")
 	repeat
 		coroutine.yield()
 		tick(pos)
 	until inventory:is_empty("main")
-	await("the deposit of an inactive chest arrives", function()
-		local file = io.open(minetest.get_worldpath() .. "/taken")
-		return file and file:close()
-	end)
+	return minetest.get_meta(pos):to_table().fields
+end
+
+-- The test creates a file once it has the items.
+local function inactive_chest()
+	notes:set_string("before the deposit", minetest.write_json(distant_deposit(INACTIVE, "eve")))
+	await("the deposit of an inactive chest arrives", world_has("taken"))
+end
+
+local function deposit_before_the_stop(pos)
+	distant_deposit(pos, "ida")
+	await("a deposit before the stop", function() return not minetest.get_meta(pos):contains("account") end)
+end
+
+local function after_the_restart()
+	await("the last deposit of the earlier run arrives", world_has("taken after the restart"))
+	minetest.load_area(INACTIVE)
+	local meta, copy = minetest.get_meta(INACTIVE), minetest.parse_json(notes:get_string("before the deposit"))
+	assert(copy.account, "the copy does not hold the items")
+	for name, value in pairs(copy) do
+		meta:set_string(name, value)
+	end
+	repeat
+		coroutine.yield()
+		tick(INACTIVE)
+	until meta:get("mark") ~= copy.mark
+	assert(meta:get("scope") == copy.scope, "a chest that was rolled back has lost its session")
+	assert(held(INACTIVE) == 0 and not meta:contains("account"), "a chest that was rolled back keeps its deposit")
+	await("a chest that was rolled back is corrected", function() return true end)
 end
 
 local function refill(pos)
@@ -221,12 +255,13 @@ local function scenario()
 	inventory:set_list("out", {})
 	await("an empty chest can be dug", function() return chest.can_dig(CHEST) end)
 
-	inactive_chest(vector.new(500, 1, 1))
+	inactive_chest()
 	refill(personal_chest(personal))
+	deposit_before_the_stop(vector.new(700, 1, 1))
 end
 
 minetest.after(0, minetest.emerge_area, CHEST, CHEST, function()
-	local running = coroutine.create(scenario)
+	local running = coroutine.create(notes:contains("before the deposit") and after_the_restart or scenario)
 	local function resume()
 		assert(coroutine.resume(running))
 		if coroutine.status(running) == "dead" then
