@@ -1,10 +1,13 @@
 import { MessageType } from '../../src/base/codec/message-type.js'
 import { CheckpointLog } from '../../src/durable/checkpoints/checkpoint-log.js'
+import { parseMark } from '../../src/durable/checkpoints/mark.js'
 import { marksFromTuple } from '../../src/durable/checkpoints/scope-marks.js'
 import { UnsavedInsertions } from '../../src/durable/checkpoints/unsaved-insertions.js'
+import type { MoveLine } from '../../src/items/checkpoints/core/lacked-moves.js'
 import { Debts } from '../../src/items/withdrawals/core/debts.js'
 import { Settlement } from '../../src/items/withdrawals/core/settlement.js'
 import { WithheldRights } from '../../src/items/withdrawals/core/withheld-rights.js'
+import { ScopeLineReader } from '../../src/node/players/scope-lines.js'
 import { SaveLoader } from '../../src/saves/handover/save-loader.js'
 import { InsertionRelease } from '../../src/saves/offline/insertion-release.js'
 import { OfflineReconciler } from '../../src/saves/offline/offline-reconciler.js'
@@ -68,6 +71,20 @@ export const withholdingMutants: readonly Mutant[] = [
             })),
           })
           return true
+        }
+      }),
+  },
+  {
+    ...common,
+    invariant: 'U22',
+    workload: 'engines',
+    name: 'an-outdated-save-counts-only-the-lines-of-its-owner',
+    apply: (run) =>
+      run.override(ScopeLineReader.prototype, 'since', (since) => {
+        return async function (this: ScopeLineReader, mark, sinceMs) {
+          const read = await since.call(this, mark, sinceMs)
+          const owner = parseMark(mark.text)!.serverId
+          return { ...read, lines: read.lines.filter((line: MoveLine) => line.serverId === owner) }
         }
       }),
   },

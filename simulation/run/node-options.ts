@@ -9,11 +9,12 @@ import { judgingLogger } from './swallowed-errors.js'
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
 const WITH_GAME_SERVERS: ReadonlySet<string> = new Set(['cheats', 'deals', 'factory'])
-/** These workloads check the ledgers by themselves. */
+/** These workloads read the ledgers of all servers. */
 const READ_LEDGERS: ReadonlySet<string> = new Set([
   'rollbacks',
   'histories',
   'containers',
+  'engines',
   ...WITH_GAME_SERVERS,
 ])
 

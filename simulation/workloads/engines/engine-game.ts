@@ -2,13 +2,12 @@ import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { Run } from '../../run/run.js'
 import { STARTING_ITEMS, TRAVELLERS_ITEM, TRAVELLERS_STORAGES } from '../../run/travellers.js'
 import type { GameLane } from '../game-lane.js'
+import { PASSING, type Result } from './results.js'
 
 const RETRY_MS = 100
 const MOST_WRITE_MS = 300
 const CHEAT_SHARE = 0.03
 const SCOPES = ['player', 'player', 'world'] as const
-/** A login is repeated after these, which a restart or a sick disk explains. */
-const PASSING = new Set(['SAVE_OWNER_UNAVAILABLE', 'OVERLOADED'])
 
 /** What the engine writes for a player or a chest. */
 interface Save {
@@ -16,15 +15,7 @@ interface Save {
   readonly held: number
   readonly mark?: string
   readonly position?: number
-}
-
-interface Result {
-  readonly error?: { readonly code: string; readonly message: string }
-  readonly amount?: string
-  readonly mark?: string
-  readonly position?: number
-  readonly ready?: boolean
-  readonly corrections?: readonly { readonly amount: string }[]
+  readonly number?: string
 }
 
 interface Holder {
@@ -156,14 +147,18 @@ export class EngineGame {
       if (starts !== this.starts) return
       const { held: _held, ...stamp } = holder.live
       const operation = { op: 'saves.open', scope: holder.scope, ...stamp, timeoutMs: 1_000 }
-      this.lane.call<Result>(operation, ({ corrections = [], error, mark, position, ready }) => {
-        if (error && !PASSING.has(error.code)) this.fail('U2', `a save cannot be loaded: ${error.message}`)
-        if (mark === undefined) return this.open(holder, starts, RETRY_MS)
-        if (corrections.length > 0)
-          this.fail('U15', `${JSON.stringify(holder.scope)} is corrected by ${corrections[0]!.amount}`)
-        holder.live = { held: holder.live.held, mark, position: position! }
-        holder.stage = ready ? 'ready' : 'opening'
-      })
+      this.lane.call<Result>(
+        operation,
+        ({ corrections = [], count, error, mark, number, position, ready }) => {
+          if (count) this.fail('U22', 'a save that is up to date is corrected')
+          if (error && !PASSING.has(error.code)) this.fail('U2', `a save cannot be loaded: ${error.message}`)
+          if (mark === undefined) return this.open(holder, starts, RETRY_MS)
+          if (corrections.length > 0)
+            this.fail('U15', `${JSON.stringify(holder.scope)} is corrected by ${corrections[0]!.amount}`)
+          holder.live = { held: holder.live.held, mark, position: position!, number: number! }
+          holder.stage = ready ? 'ready' : 'opening'
+        },
+      )
     })
   }
 

@@ -8,6 +8,7 @@ import { comeAbout } from '../come-about.js'
 import { GameLane } from '../game-lane.js'
 import type { Workload } from '../workload.js'
 import { EngineGame } from './engine-game.js'
+import { RestoredPlayer } from './restored-player.js'
 
 const MOST_STEP_MS = 60
 const AUTOSAVE_SHARE = 0.12
@@ -19,13 +20,17 @@ const AMBUSH_SHARE = 0.7
 const MOST_AMBUSH_MS = 2_000
 const SLOW_SYNC_US = 5_000
 const AWAY_MS = 500
+const RESTORED_PLAYERS = ['ann', 'bob']
+const HEALED_PLAY_MS = 15_000
 const SETTLED_WITHIN_MS = 45_000
 
 const gamesOfRuns = new WeakMap<Run, readonly EngineGame[]>()
+const playersOfRuns = new WeakMap<Run, readonly RestoredPlayer[]>()
 
 /**
  * Each server has a game whose engine writes the saves, and which crashes apart from its node. Its players and hoppers share
  * scarce items, and some players cheat. No insertion may become a correction (U15), and the count is exact in the end (U2).
+ * Two further players travel between these games with saves that are rolled back or written late (U22).
  */
 export const engines: Workload = {
   name: 'engines',
@@ -38,11 +43,31 @@ export const engines: Workload = {
     })
     withholdForTravellers(run)
     gamesOfRuns.set(run, games)
+    const lanes = games.map(({ lane }) => lane)
+    playersOfRuns.set(
+      run,
+      RESTORED_PLAYERS.map((name) => new RestoredPlayer(run, lanes, random.fork(name), name)),
+    )
     for (const game of games) play(run, game, random.fork(game.lane.server.name))
   },
   finish(run) {
     const games = gamesOfRuns.get(run)!
+    const players = playersOfRuns.get(run)!
+    let unchecked = 2
+    const done = () => {
+      if (--unchecked === 0) for (const { lane } of games) lane.isClosed = true
+      return undefined
+    }
+    // Amid faults, most outdated saves are refused for missing lines.
+    for (const player of players) player.playFor(HEALED_PLAY_MS)
     for (const game of games) game.crash()
+    comeAbout(
+      run,
+      'U22',
+      'exact corrections',
+      SETTLED_WITHIN_MS,
+      () => players.map((player) => player.disagreement()).find(Boolean) ?? done(),
+    )
     comeAbout(run, 'U2', 'an exact count', SETTLED_WITHIN_MS, () => {
       const restless = games.filter(({ isAtRest }) => !isAtRest)
       for (const game of restless) if (game.needsAutosave) game.autosave(false)
@@ -51,8 +76,7 @@ export const engines: Workload = {
       const missing = games.reduce((sum, { kit, storedItems }) => sum + kit - storedItems, 0)
       const stock = storedOnEachServer(run).find((each) => each !== BigInt(missing))
       if (stock !== undefined) return `the saves lack ${missing} items, and the storages have ${stock}`
-      for (const { lane } of games) lane.isClosed = true
-      return undefined
+      return done()
     })
   },
 }
