@@ -167,3 +167,24 @@ t.test('a new machine gets its items although another has asked on its server be
   }
   t.equal((await takes[1]!).amount, 8n)
 })
+
+t.test('two droppers that ask several times in a pulse do not take each other for renamed', async (t) => {
+  await using mesh = new TestMesh({ roundTripMs: 20 })
+  const factory = await Factory.of(mesh, 3)
+  factory.mine(0, 30)
+  factory.loop(0, byExtract, new Furnace(1e6))
+  const droppers = [new Furnace(1e6), new Furnace(1e6)]
+  let tick = 0
+  factory.every(0.25, () => {
+    for (const [at, dropper] of droppers.entries()) {
+      const ownTick = tick - 4 * at
+      if (ownTick < 0 || ownTick % 40 >= 3) continue
+      const transaction = factory.pool(2).transaction({ machine: `dropper ${at}` })
+      dropper.add(transaction.extract(ORE, 4))
+      transaction.commit()
+    }
+    tick += 1
+  })
+  await factory.run(40)
+  t.strictSame(await factory.gains(droppers, 60), [72, 72], 'six pulses of three times four items')
+})

@@ -72,6 +72,8 @@ export class Machine implements Turn {
   private kept = 0
   /** Set while a newer name may be its own, to the time at which that name appeared. */
   replacedMs: number | undefined
+  /** Whether it has ever asked again after a newer name had replaced it. */
+  hasProvedName = false
   /** The time between its latest two visits. */
   gapMs = VISIT_MS
   /** What it has taken, decayed by `RECENT_MS`. */

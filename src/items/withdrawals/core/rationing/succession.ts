@@ -22,6 +22,7 @@ export class Succession {
     this.named.delete(machine)
     if (appearedMs !== undefined) {
       const isNew = appearedMs === nowMs
+      machine.hasProvedName ||= !isNew
       const former = this.mostOverdue(appearedMs, nowMs) ?? (isNew ? undefined : this.givenUp(nowMs))
       machine.mayBorrow = former === undefined || (isNew && nowMs - former.askedMs >= LONG_SILENCE_MS)
       if (former) this.replace(former, machine, appearedMs)
@@ -40,25 +41,37 @@ export class Succession {
     former.debt = 0
   }
 
-  /** The name that has wrongly replaced a returning machine may itself have been given up since. */
+  /**
+   * The name that has wrongly replaced a returning machine may itself have been given up since. A machine that asks several times
+   * in a pulse is overdue in each of its pauses, so one that has proved its name is spared, or two would replace each other for ever.
+   */
   private givenUp(nowMs: number): Machine | undefined {
-    let left = CANDIDATES
-    for (const machine of this.named) {
-      if (left-- === 0 || nowMs - machine.askedMs <= VISIT_MS) break
-      if (!machine.hasReturned) return machine
-    }
-    const overdue = this.mostOverdue(nowMs, nowMs)
-    return overdue && nowMs - overdue.askedMs > OVERDUE_GAPS * overdue.gapMs ? overdue : undefined
+    const silent = this.silentSince(nowMs)
+    const isOverdue = (machine: Machine) => latenessOf(machine, nowMs) > OVERDUE_GAPS
+    return (
+      silent.find(({ hasReturned }) => !hasReturned) ??
+      silent.find((machine) => !machine.hasProvedName && isOverdue(machine))
+    )
   }
 
   private mostOverdue(silentSinceMs: number, nowMs: number): Machine | undefined {
-    const lateness = ({ askedMs, gapMs }: Machine) => (nowMs - askedMs) / gapMs
     let found: Machine | undefined
-    let left = CANDIDATES
-    for (const machine of this.named) {
-      if (left-- === 0 || silentSinceMs - machine.askedMs <= VISIT_MS) break
-      if (!found || lateness(machine) > lateness(found)) found = machine
-    }
+    for (const machine of this.silentSince(silentSinceMs))
+      if (!found || latenessOf(machine, nowMs) > latenessOf(found, nowMs)) found = machine
     return found
   }
+
+  private silentSince(sinceMs: number): Machine[] {
+    const silent: Machine[] = []
+    for (const machine of this.named) {
+      if (silent.length === CANDIDATES || sinceMs - machine.askedMs <= VISIT_MS) break
+      silent.push(machine)
+    }
+    return silent
+  }
+}
+
+/** For how many of its gaps a machine has been silent. */
+function latenessOf({ askedMs, gapMs }: Machine, nowMs: number): number {
+  return (nowMs - askedMs) / gapMs
 }
