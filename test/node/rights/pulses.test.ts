@@ -152,8 +152,10 @@ for (const asks of [1, 2])
       let tick = 0
       factory.every(0.25, () => byExtract(factory.pool(1), cheat!, `cheat ${Math.floor(tick++ / asks)}`))
       await factory.run(30)
-      const [got] = await factory.gains([cheat!, ...others], 90)
+      const [got, ...ofOthers] = await factory.gains([cheat!, ...others], 90)
       t.ok(got! <= 1.05 * 450, `it got ${got}, and fair is 450`)
+      const skewed = ofOthers.filter((each) => Math.abs(each - 450) > 0.05 * 450)
+      t.strictSame(skewed, [], 'and no neighbour bears more of its advances than another')
     },
   )
 

@@ -60,6 +60,8 @@ export class Machine implements Turn {
   due = 0
   /** What it has taken ahead of its turns, and pays back from the next ones. */
   debt = 0
+  /** By how much the cuts of its due have exceeded its exact parts of them. It is negative if they were smaller. */
+  lostToRounding = 0
   /** How much of the latest allowance was no advance. */
   private earned = 0
   /** When it was new, or came back from an absence. */

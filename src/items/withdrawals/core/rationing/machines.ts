@@ -122,12 +122,20 @@ export class Machines {
     return isDue ? this.deal(amount, nowMs) : this.unwanted > 0 ? amount : 0
   }
 
-  /** A caller of a higher rank or an advance has taken some of the dues, and all machines bear that in proportion. */
+  /**
+   * A caller of a higher rank or an advance has taken some of the dues, and all machines bear that in proportion. Each part is
+   * rounded up, which spares the last in line, so those come last who have lost most to the rounding.
+   */
   trimTo(rights: number): void {
     if (this.due <= rights) return
     const lost = 1 - rights / this.due
-    for (const machine of this.all.values())
-      this.lower(machine, Math.min(this.due - rights, Math.ceil(lost * machine.due)))
+    const line = [...this.all.values()].filter(({ due }) => due > 0)
+    for (const machine of line.sort((one, other) => one.lostToRounding - other.lostToRounding)) {
+      const part = lost * machine.due
+      const borne = Math.min(this.due - rights, Math.ceil(part))
+      machine.lostToRounding += borne - part
+      this.lower(machine, borne)
+    }
   }
 
   /** Returns whether a due has lapsed. An absent machine keeps up to `share`. */
