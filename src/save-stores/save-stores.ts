@@ -240,8 +240,11 @@ function identifyingClaim(claim: NonNullable<SaveSlot['claim']>, describe: Descr
   }
 }
 
-/** Lets logouts go on without their copies. In return, the owner of the pool awaits the returned function before it ends that pool. */
-export function awaitCopiesAtStop(stores: ArchivingSaveStores): () => Promise<void> {
+/**
+ * Lets logouts go on without their copies. In return, the owner of the store awaits the returned function before it ends its pool or
+ * its process. Copies that still wait at the deadline are dropped with a warning.
+ */
+export function awaitCopiesAtStop(stores: ArchivingSaveStores): (deadline: Promise<void>) => Promise<void> {
   return EARLIER_SAVES.get(stores)!.awaitAtStop()
 }
 

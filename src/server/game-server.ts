@@ -95,8 +95,8 @@ export interface GameStores {
   readonly observer?: SaveObserver | undefined
   readonly players: ArchivingSaveStores
   readonly chunks: ArchivingSaveStores | undefined
-  /** Resolves when the earlier saves of all logouts so far are kept, or have failed. */
-  readonly copiesKept?: () => Promise<void>
+  /** Resolves when the earlier saves of all logouts so far are kept or have failed. At the deadline, it drops the rest. */
+  readonly copiesKept?: (deadline: Promise<void>) => Promise<void>
   /** Ends the pool of the database, once the node has stopped. */
   readonly close?: () => Promise<void>
   /** Rejects unless the database answers. It creates no table, because a restore needs an empty database. */
@@ -236,7 +236,9 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   async #closeStores(savesEndMs: number): Promise<void> {
     const { close, copiesKept } = this.#stores
     const { clock, scheduler } = this.#access.environment
-    if (copiesKept) await Promise.race([copiesKept(), pause(scheduler, savesEndMs - clock.monotonicMs())])
+    const over = new AbortController()
+    await copiesKept?.(pause(scheduler, savesEndMs - clock.monotonicMs(), over.signal))
+    over.abort()
     if (close) await Promise.race([close(), pause(scheduler, CLOSE_STORES_MS)])
   }
 

@@ -20,7 +20,7 @@ export function storesIn(
     players: ofPlayers,
     chunks: typeof chunks === 'string' ? open(chunks, {}) : chunks,
     ...(close && { close }),
-    ...(close && typeof players === 'string' && { copiesKept: awaitCopiesAtStop(ofPlayers) }),
+    ...(typeof players === 'string' && { copiesKept: awaitCopiesAtStop(ofPlayers) }),
     ...(ping && [players, chunks].some((store) => typeof store === 'string') && { ping }),
   }
 }

@@ -10,6 +10,7 @@ import { surplusOf } from './thinning.js'
 /** Copies that would take the waiting ones beyond this size are dropped. */
 const MAX_WAITING_BYTES = 64_000_000
 const MAX_COPIES = 128
+/** The limit for adding a batch, and again for thinning after it. */
 const BATCH_LIMIT_MS = 5_000
 
 /** The saves of which copies are made. */
@@ -35,12 +36,17 @@ export class CopyWriter {
   settled: Promise<void> = Promise.resolve()
   private gathering: Batch | undefined
   private waitingBytes = 0
+  /** How many copies have been asked for, and are neither added nor rejected yet. */
+  private waitingCopies = 0
+  private isStopped = false
 
   constructor(
     private readonly scheduler: Scheduler,
     private readonly history: SaveHistory,
     private readonly originals: Originals,
     private readonly retention: Retention,
+    /** Hears of a failure that follows the adding, and so costs no copy. */
+    private readonly onUntidy: (error: unknown) => void,
   ) {}
 
   async keep(copy: CopyOfSave): Promise<void> {
@@ -50,8 +56,15 @@ export class CopyWriter {
     batch.copies.push(copy)
     batch.bytes += bytes
     this.waitingBytes += bytes
+    this.waitingCopies += 1
     const rejected = await batch.done
     if (rejected.has(copy)) throw rejected.get(copy)
+  }
+
+  /** Begins no further batch, since the pool or the folder may be gone next. Returns how many copies are not kept so far. */
+  dropWaiting(): number {
+    this.isStopped = true
+    return this.waitingCopies
   }
 
   private batchFor(bytes: number): Batch {
@@ -61,7 +74,7 @@ export class CopyWriter {
       return gathering
     const done = this.settled.then(() => {
       if (this.gathering === batch) this.gathering = undefined
-      return withTimeLimit(this.scheduler, BATCH_LIMIT_MS, (signal) => this.write(batch.copies, signal))
+      return this.write(batch.copies)
     })
     const batch: Batch = { copies: [], bytes: 0, done }
     this.gathering = batch
@@ -71,10 +84,24 @@ export class CopyWriter {
     return batch
   }
 
-  private async write(copies: readonly CopyOfSave[], signal: AbortSignal): Batch['done'] {
-    const rejected = new Map(await this.add(copies, signal))
-    const newest = new Map(copies.filter((copy) => !rejected.has(copy)).map((copy) => [copy.saveId, copy]))
-    if (newest.size === 0) return rejected
+  private async write(copies: readonly CopyOfSave[]): Batch['done'] {
+    if (this.isStopped) throw new Error('the server has stopped')
+    const adding = withTimeLimit(this.scheduler, BATCH_LIMIT_MS, (signal) => this.add(copies, signal))
+    const rejected = new Map(
+      await adding.finally(() => {
+        this.waitingCopies -= copies.length
+      }),
+    )
+    const added = copies.filter((copy) => !rejected.has(copy))
+    if (added.length > 0 && !this.isStopped)
+      await withTimeLimit(this.scheduler, BATCH_LIMIT_MS, (signal) => this.thin(added, signal)).catch(
+        this.onUntidy,
+      )
+    return rejected
+  }
+
+  private async thin(copies: readonly CopyOfSave[], signal: AbortSignal): Promise<void> {
+    const newest = new Map(copies.map((copy) => [copy.saveId, copy]))
     await this.clearDeleted([...newest.keys()], signal)
     const listed = await this.history.list([...newest.keys()], signal)
     const surplus = [...newest].flatMap(([saveId, added]) =>
@@ -84,7 +111,6 @@ export class CopyWriter {
       })),
     )
     if (surplus.length > 0) await this.history.remove(surplus, signal)
-    return rejected
   }
 
   /** Halves a batch that fails, so that a copy which the database rejects costs no other. */

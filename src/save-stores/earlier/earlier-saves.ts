@@ -40,16 +40,25 @@ export class EarlierSaves {
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
     private readonly retention: Retention | undefined,
   ) {
-    this.writer = retention && new CopyWriter(environment.scheduler, history, originals, retention)
+    const onUntidy = (error: unknown) =>
+      this.warn('Copies of saves are kept, but those that are no longer needed could not be removed', error)
+    this.writer = retention && new CopyWriter(environment.scheduler, history, originals, retention, onUntidy)
   }
 
   /** See `awaitCopiesAtStop`. */
-  awaitAtStop(): () => Promise<void> {
+  awaitAtStop(): (deadline: Promise<void>) => Promise<void> {
     this.isAwaitedAtStop = true
-    return async () => {
-      // The pool is about to end, so no further sweep begins.
+    return async (deadline) => {
+      // The pool or the process is about to end, so no further sweep begins.
       this.expiredAtMs = Number.POSITIVE_INFINITY
-      await Promise.all([this.writer?.settled, this.expiring])
+      await Promise.race([Promise.all([this.writer?.settled, this.expiring]), deadline])
+      const dropped = this.writer?.dropWaiting() ?? 0
+      if (dropped === 0) return
+      // This warning stands for those of the single copies.
+      this.warnedAtMs = this.environment.clock.monotonicMs()
+      this.environment.warn?.(
+        `The stop had no time left to keep ${dropped} of the earlier saves, so players cannot be restored to those. The saves themselves are not affected. To keep all, log players out before the stop, or use a faster store.`,
+      )
     }
   }
 
