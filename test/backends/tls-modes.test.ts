@@ -7,6 +7,10 @@ import { postgresSettings } from '../../src/backends/sql/postgres/postgres-setti
 import { readSavesUrl, recordedDatabase } from '../../src/backup/saves/database-url.js'
 import { mariadbTlsOf } from '../../src/base/model/database-url/mariadb-url.js'
 import { urlForPg } from '../../src/base/model/database-url/postgres-url.js'
+import { silentLogger } from '../../src/base/model/logger.js'
+import { createRealEnvironment } from '../../src/platform/real-environment.js'
+import { mariadbPlace } from '../../src/server/places/mariadb-place.js'
+import { postgresPlace } from '../../src/server/places/postgres-place.js'
 import { WHO } from './tls.js'
 
 const place = (url: string) => ({ ...WHO, url, driver: {}, password: undefined, prefix: 'silo' })
@@ -37,6 +41,7 @@ t.test('a URL of PostgreSQL protects a backend and saves alike', async (t) => {
       'ssl=false',
       'ssl=off',
       'requiressl=0',
+      'sslmode=disable&sslrootcert=',
       `sslmode=disable&sslrootcert=${ca}`,
     ],
     nothing: [
@@ -53,7 +58,8 @@ t.test('a URL of PostgreSQL protects a backend and saves alike', async (t) => {
         'sslmode=prefer',
         'sslmode=require',
         'sslmode=verify-ca',
-        'sslmode=',
+        'sslmode=verify-full&sslrootcert=',
+        'sslmode=disable&ssl=',
         'ssl=true',
         'ssl-mode=REQUIRED',
       ],
@@ -92,6 +98,7 @@ t.test('a MariaDB backend verifies what its URL does not waive, and saves what i
     // The roles differ on these, as the manual says.
     ['ssl-mode=PREFERRED', 'name', 'preferred'],
     ['ssl-mode=REQUIRED', 'name', 'required'],
+    ['ssl-mode=REQUIRED&ssl-ca=', 'name', 'required'],
     ['useSSL=true', 'name', 'required'],
     [`useSSL=true&ssl-ca=${ca}`, 'name', 'verify-ca'],
     ['ssl={"rejectUnauthorized":true}', 'name', 'verify-ca'],
@@ -107,12 +114,31 @@ t.test('a MariaDB backend verifies what its URL does not waive, and saves what i
   t.match(mariaSettings(place(`mariadb://db/game?ssl=true&ssl-ca=${ca}`)).config.ssl, { ca: 'ca' })
 })
 
-t.test('a parameter that the driver would ignore neither drops TLS nor chooses this machine', async (t) => {
-  for (const query of ['sslMode=', 'ssl='])
-    t.throws(() => mariaSettings(place(`mariadb://db/game?${query}`)), /is empty/)
+t.test('a parameter that the driver would ignore does not choose this machine', async (t) => {
   for (const query of ['hostaddr=10.0.0.9', 'service=prod', 'socketPath=/run'])
     t.throws(() => postgresSettings(place(`postgres:///game?${query}`)), /names no host/)
-  t.throws(() => postgresSettings(place('postgres://db/game?sslrootcert=')), /is empty/)
   t.throws(() => readSavesUrl('mariadb:///game?host=db', 'MYSQL_PWD'), /names no host/)
   t.equal(recordedDatabase('mysql:///game'), 'game', 'but an earlier backup may have recorded no host')
+})
+
+t.test('every role refuses an empty parameter about TLS, unless something else names a mode', async (t) => {
+  const options = { connections: undefined, environment: createRealEnvironment(), logger: silentLogger }
+  for (const [scheme, settingsOf, openPlace, names] of [
+    [
+      'postgres',
+      postgresSettings,
+      postgresPlace,
+      ['sslmode', 'ssl', 'sslrootcert', 'sslcert', 'sslkey', 'channel_binding'],
+    ],
+    ['mariadb', mariaSettings, mariadbPlace, ['sslMode', 'ssl', 'useSSL', 'ssl-ca', 'ssl-key']],
+  ] as const)
+    for (const name of names) {
+      const url = `${scheme}://127.0.0.1/game?${name}=`
+      const refusal = { message: new RegExp(`the parameter ${name} is empty`) }
+      t.throws(() => settingsOf(place(url)), refusal, `backend: ${url}`)
+      await t.rejects(openPlace(url, options), refusal, `saves: ${url}`)
+      t.throws(() => readSavesUrl(url, 'a file'), refusal, `backup: ${url}`)
+      t.ok(settingsOf({ ...place(url), driver: { ssl: { ca: 'ca' } } }).config.ssl, `options: ${url}`)
+    }
+  t.equal(recordedDatabase('mysql://db/game?ssl='), 'game', 'an earlier backup may have recorded one')
 })

@@ -33,9 +33,14 @@ export function readSavesUrl(
   return { url, database }
 }
 
-/** The database in a URL that a backup has recorded. An earlier release may have accepted one without a host. */
+/** The database in a URL that a backup has recorded. An earlier release may have accepted one without a host, or with an empty parameter. */
 export function recordedDatabase(text: string): string {
-  const rules = { what: 'backup.json', schemes: MARIADB_SCHEMES, isPlacedElsewhere: true }
+  const rules = {
+    what: 'backup.json',
+    schemes: MARIADB_SCHEMES,
+    isPlacedElsewhere: true,
+    hasTlsElsewhere: true,
+  }
   return decoded(readDatabaseUrl(text, rules).pathname.slice(1))
 }
 

@@ -119,7 +119,13 @@ function checkUrl(type: BackendTypeName, url: string, options: object | undefine
   const { schemes } = BACKEND_TYPES[type]
   // What follows `sqlite:` is a path, in which # and @ are ordinary characters.
   if (type === 'sqlite' && url.startsWith('sqlite:')) return
-  readDatabaseUrl(url, { what: 'backend.url', schemes, isPlacedElsewhere: options !== undefined })
+  const hasOptions = options !== undefined
+  readDatabaseUrl(url, {
+    what: 'backend.url',
+    schemes,
+    isPlacedElsewhere: hasOptions,
+    hasTlsElsewhere: hasOptions,
+  })
 }
 
 type Both<Each> = Readonly<Record<'backend' | 'secondBackend', Each | undefined>>

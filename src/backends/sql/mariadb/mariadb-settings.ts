@@ -8,7 +8,6 @@ import {
 } from '../../../base/model/database-url/mariadb-url.js'
 import { parametersOf } from '../../../base/model/database-url/parameters.js'
 import { decoded, hostOf, readDatabaseUrl } from '../../../base/model/database-url/read-url.js'
-import { ConfigError } from '../../../base/model/errors.js'
 import { checkParameters, protectionOf } from '../../url-parameters.js'
 import type { SqlPlace } from '../settings.js'
 import { readTlsFiles } from '../tls-files.js'
@@ -40,13 +39,14 @@ export interface MariaSettings {
 /** Combines the URL, the password and the driver's options, each of which overrides those before. @throws ConfigError */
 export function mariaSettings({ driver, password, url: text }: SqlPlace): MariaSettings {
   const isPlacedElsewhere = Boolean(driver.host || driver.socketPath || driver.stream)
-  const url = readDatabaseUrl(text, { what: WHAT, schemes: MARIADB_SCHEMES, isPlacedElsewhere })
+  const hasTlsElsewhere = Boolean(driver.ssl)
+  const url = readDatabaseUrl(text, {
+    what: WHAT,
+    schemes: MARIADB_SCHEMES,
+    isPlacedElsewhere,
+    hasTlsElsewhere,
+  })
   const aboutTls = parametersOf(text).filter(isAboutMariadbTls)
-  const empty = aboutTls.find(({ value }) => value === '')
-  if (empty && !driver.ssl)
-    throw new ConfigError(
-      `${WHAT}: the parameter ${empty.name} is empty, as if a variable were unset. Give it a value, or remove it`,
-    )
   const known = [...TEXTS, ...VALUES, ...aboutTls.map(({ name }) => name)]
   const given = url.searchParams
   const config: PoolOptions = {

@@ -42,11 +42,8 @@ export interface PostgresSettings {
 
 /** Combines the URL, the password and the driver's options. @throws ConfigError */
 export function postgresSettings({ driver, password, url: text }: SqlPlace): PostgresSettings {
-  const url = readDatabaseUrl(text, { what: WHAT, schemes: [...POSTGRES_SCHEMES, 'pg:', 'socket:'] })
-  if (url.searchParams.get('sslrootcert') === '')
-    throw new ConfigError(
-      `${WHAT}: the parameter sslrootcert is empty, as if a variable were unset. Give it a value, or remove it`,
-    )
+  const schemes = [...POSTGRES_SCHEMES, 'pg:', 'socket:']
+  const url = readDatabaseUrl(text, { what: WHAT, schemes, hasTlsElsewhere: Boolean(driver.ssl) })
   const aboutTls = parametersOf(text).filter(isAboutPostgresTls)
   const own = [...OWN, ...aboutTls.map(({ name }) => name)]
   const known = [...OF_DRIVER, ...own, ...(url.protocol === 'socket:' ? ['db', 'encoding'] : [])]

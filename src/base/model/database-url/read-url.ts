@@ -1,8 +1,15 @@
 /** Reads the URL of a database for backends, saves and backups alike. No message repeats the URL, which may hold a password. */
 import { ConfigError } from '../errors.js'
+import { isAboutMariadbTls, mariadbTlsOf } from './mariadb-url.js'
+import { type Parameter, parametersOf, withoutParameters } from './parameters.js'
+import { isAboutPostgresTls, postgresTlsOf } from './postgres-url.js'
 
 /** The parameters with which the clients take a host or a socket, in place of one before the path. */
 const PLACES = { postgres: ['host'], mariadb: ['host', 'socketPath'] }
+const TLS_READERS = [
+  { schemes: /^(mariadb|mysql):/, isAboutTls: isAboutMariadbTls, tlsOf: mariadbTlsOf },
+  { schemes: /^(postgres|postgresql|pg|socket):/, isAboutTls: isAboutPostgresTls, tlsOf: postgresTlsOf },
+]
 /** A user without a host, as in `postgres://game@/game?host=/run`. The clients take that, and `URL` does not. */
 const USER_WITHOUT_HOST = /^([^/]*\/\/[^/?#]*@)(?=\/)/
 
@@ -12,12 +19,15 @@ export interface UrlRules {
   readonly schemes: readonly string[]
   /** Whether options beside the URL name the host or the socket. */
   readonly isPlacedElsewhere?: boolean
+  /** Whether options beside the URL decide about TLS. */
+  readonly hasTlsElsewhere?: boolean
   /** The parameters that can name the host or the socket, if the client knows others than a backend's driver. */
   readonly places?: readonly string[]
 }
 
 /** Parses a URL, and normalises the encoding of its user name and password. @throws ConfigError */
-export function readDatabaseUrl(text: string, { isPlacedElsewhere, places, schemes, what }: UrlRules): URL {
+export function readDatabaseUrl(text: string, rules: UrlRules): URL {
+  const { hasTlsElsewhere, isPlacedElsewhere, places, schemes, what } = rules
   const scheme = schemes.find((each) => text.toLowerCase().startsWith(each))
   if (scheme === undefined) {
     const beginnings = schemes.map((each) => `${each}//`).join(' or ')
@@ -38,9 +48,23 @@ export function readDatabaseUrl(text: string, { isPlacedElsewhere, places, schem
     throw new ConfigError(
       `${what}: the URL names no host or socket. Write the host after two slashes, as in ${scheme}//localhost`,
     )
+  const empty = hasTlsElsewhere ? undefined : emptyTlsParameterOf(text, scheme)
+  if (empty)
+    throw new ConfigError(
+      `${what}: the parameter ${empty.name} is empty, as if a variable were unset. Give it a value, or remove it`,
+    )
   url.username = encodeURIComponent(decoded(url.username))
   url.password = encodeURIComponent(decoded(url.password))
   return url
+}
+
+/** An unset variable must not decide whether there is TLS. Templates leave empty parameters beside a mode, which then decides. */
+function emptyTlsParameterOf(text: string, scheme: string): Parameter | undefined {
+  const reader = TLS_READERS.find(({ schemes }) => schemes.test(scheme))
+  if (!reader) return undefined
+  const isEmpty = (parameter: Parameter) => parameter.value === '' && reader.isAboutTls(parameter)
+  const { mode } = reader.tlsOf(withoutParameters(text, isEmpty))
+  return mode === undefined ? parametersOf(text).find(isEmpty) : undefined
 }
 
 function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL, places: UrlRules['places']): boolean {
