@@ -3,7 +3,7 @@ import { inquiryFromTuple, inquiryToTuple } from '../../src/audit/core/inquiry-m
 import { coreOf } from '../../src/node/internals.js'
 import { PlanRecords } from '../../src/node/rollback/plan-records.js'
 import { until } from '../until.js'
-import { servedThree } from './served.js'
+import { servedAlone, servedThree } from './served.js'
 
 /** On b, each of three storages that are called guild has got diamonds from a player of its own. */
 async function guilds(t: Test) {
@@ -97,4 +97,23 @@ t.test('the bytes of a search for one storage, and of a question about transfers
   ])
   t.equal((inquiryFromTuple(tuple)!.inquiry as typeof search).world, '')
   t.strictSame(inquiryToTuple(1, { type: 'transfers', ids: ['x'] }), [19, 1, 25, ['x']])
+})
+
+t.test('both commands refuse a storage on a server that would select its namesakes', async (t) => {
+  const { node, run } = await servedAlone(t)
+  const members = node.members.list().map((member) => ({ ...member, version: '0.10.0' }))
+  t.capture(node.members, 'list', () => members)
+  for (const [command, ...form] of [
+    ['ledger'],
+    ['ledger', '--all'],
+    ['ledger', '--sum', 'player'],
+    ['ledger', '--world', 'nether'],
+    ['rollback', '--yes'],
+    ['rollback', '--world', 'nether', '--yes'],
+  ])
+    t.match(await run([command!, '--storage', 'guild', '--since', '1h', ...form]), {
+      stdout: /^$/,
+      stderr: /runs 0\.10\.0.*Restart it/,
+    })
+  t.match(await run(['ledger', '--by', 'steve']), { exitCode: 0 })
 })

@@ -11,8 +11,8 @@ import { allPlain } from '../../terminal/visible.js'
 import { UsageError } from '../errors.js'
 import { ItemDisplay } from '../item-display.js'
 import { showAllLedgers, showSums } from '../ledger/all-servers.js'
+import { hintAtNamesakes, requireOneStorage } from '../ledger/namesakes.js'
 import { type Entry, printEntry } from '../ledger/print-entry.js'
-import { hintAtNamesakes } from '../ledger/storage-hint.js'
 import {
   addClientOptions,
   addTimeout,
@@ -94,6 +94,12 @@ and the exit code is 75 if a server did not answer.`,
   command.action(async (options: LedgerCommandOptions) => {
     const { all, before, deals, limit, pattern, sum } = options
     const query = { ...ledgerFilterOf(context, options), pattern, limit, ...(deals && { deals }) }
+    await withClient(context, options, (client) => requireOneStorage(client, query)).catch(
+      (error: unknown) => {
+        // Without a server, this command reads the files itself, or reports that below.
+        if (!(error instanceof NoNodeError)) throw error
+      },
+    )
     if (sum) setExitCode(await showSums(context, options, query, sum))
     else if (all || before !== undefined)
       setExitCode(await showAllLedgers(context, options, { ...query, before }))

@@ -5,9 +5,9 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'
 import { ask, type TimedOptions } from '../commands/common.js'
 import { displayOf, placeName } from '../item-display.js'
+import { hintAtNamesakes } from './namesakes.js'
 import { printEntry } from './print-entry.js'
 import { reportSources } from './report-sources.js'
-import { hintAtNamesakes } from './storage-hint.js'
 
 type Query = ClientInput<Routes['ledger_mesh']> & { readonly limit: number }
 

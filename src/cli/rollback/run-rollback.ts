@@ -2,7 +2,6 @@ import type { ControlClient } from '../../admin/client.js'
 import type { ClientInput } from '../../admin/route.js'
 import type { Routes } from '../../admin/routes.js'
 import { AbortedError } from '../../base/model/errors.js'
-import { RefusedError } from '../../base/model/program-errors.js'
 import { pause } from '../../base/util/deadline.js'
 import { shellWord } from '../../base/util/shell-word.js'
 import { isoTime } from '../../base/util/time-text.js'
@@ -14,6 +13,7 @@ import { allPlain, plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
 import { ExitCode } from '../exit-codes.js'
 import { ItemDisplay } from '../item-display.js'
+import { requireOneStorage } from '../ledger/namesakes.js'
 import { addFinding, type Findings, isPartial, isUnfinished, noFindings, type Row } from './findings.js'
 import { printDoubts, printDraft, printResult } from './print-findings.js'
 
@@ -44,6 +44,7 @@ export async function runRollback(
   request: Request,
   options: RunOptions,
 ): Promise<number> {
+  await requireOneStorage(client, request)
   const startedMs = context.environment.clock.wallMs()
   let piece = await runPiece(context, client, request, options)
   let { exitCode } = piece
@@ -72,7 +73,6 @@ async function runPiece(
   const startedMs = context.environment.clock.wallMs()
   using draft = await settledDraft(context, client, { ...request, timeout_ms: timeoutMs }, options.wait ?? 0)
   const { findings } = draft
-  requireOneStorage(request, findings)
   const rows = [
     ...findings.plans.flatMap((plan) => plan.rows),
     ...findings.skipped,
@@ -157,14 +157,6 @@ async function settledDraft(
     if (round === 0) context.stderr.write('waiting until the operations are saved and settled\n')
     await pause(scheduler, REPLAN_MS)
   }
-}
-
-/** @throws RefusedError if the server runs 0.10.0, and has selected the storage's namesakes too */
-function requireOneStorage({ storage }: Request, { plans }: Findings): void {
-  if (storage !== undefined && plans.some(({ selection }) => selection.world === undefined))
-    throw new RefusedError(
-      'this server runs 0.10.0, and would also roll back the storages whose ids differ in case or world. Restart it with this version first',
-    )
 }
 
 async function makeDraft(client: Client, request: Request): Promise<Draft> {
