@@ -24,7 +24,13 @@ t.test('a server hides the token that it was given', { skip: process.platform !=
 t.test('a secret that would stay in the process list is refused before anything is written', async (t) => {
   const root = await temporaryDirectory(t)
   const where = ['--server', 'two', '--data-dir', root]
-  for (const script of ['silo-mesh', '"silo-mesh"', "'silo-mesh'"]) {
+  for (const script of [
+    'silo-mesh',
+    '"silo-mesh"',
+    "'silo-mesh'",
+    'silo-mesh join $TOKEN',
+    'cd data && silo-mesh join sesame',
+  ]) {
     const variables = { npm_command: 'exec', npm_lifecycle_script: script }
     t.match(await silo(['join', 'sesame', ...where], { variables }), {
       exitCode: 64,

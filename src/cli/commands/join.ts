@@ -185,8 +185,10 @@ async function join(
 /** The server may run for months, and the token of a mesh on a backend holds the secret for good. @throws UsageError */
 function hideToken({ hideArgument, variables }: CommandContext, token: string): void {
   hideArgument?.(token)
-  // Versions of npm differ in how they quote the name of the command.
-  if (variables.npm_command === 'exec' && /^["']?silo-mesh["']?$/.test(variables.npm_lifecycle_script ?? ''))
+  const script = variables.npm_lifecycle_script ?? ''
+  // Versions of npm differ in how they quote the name of the command. With `npx -c`, the script is a whole command line.
+  const isShown = /^["']?silo-mesh["']?(\s|$)/.test(script) || script.includes(token)
+  if (variables.npm_command === 'exec' && isShown)
     throw new UsageError(
       `npx would show the token in the process list for as long as the server runs. Give - in its place and paste it, or set ${TOKEN_VARIABLE}`,
     )
