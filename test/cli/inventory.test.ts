@@ -123,9 +123,11 @@ t.test('an encoding is read as it is named, and never guessed', async (t) => {
     ['€’œ', 'windows-1252', Buffer.from(rows('\x80\x92\x9c'), 'latin1')],
     ['Мир', 'windows-1251', Buffer.from(rows('\xcc\xe8\xf0'), 'latin1')],
     ['vault', 'utf-16le', Buffer.from(rows('vault'), 'utf16le')],
+    ['café', 'utf-16le', Buffer.from(rows('café'), 'utf16le')],
   ] as const) {
     const words = ['storage', 'import', await saved(t, bytes)]
-    t.match(await a.run(words), { exitCode: 64, stderr: new RegExp(`--encoding .*${encoding}`) })
+    const cause = encoding === 'utf-16le' ? 'has zero bytes' : 'is not UTF-8'
+    t.match(await a.run(words), { exitCode: 64, stderr: new RegExp(`${cause}.*--encoding .*${encoding}`) })
     t.match(await a.run([...words, '--encoding', 'klingon']), { exitCode: 64, stderr: /klingon is unknown/ })
     await a.json([...words, '--encoding', encoding])
     t.equal(a.node.storage(storage).quantity('dirt'), 1n)

@@ -113,14 +113,15 @@ async function readText(
   const text = decodeAs(bytes, encoding)
   if (text === undefined && encoding !== undefined)
     throw new UsageError(`${path} cannot be read with --encoding ${encoding}`)
+  // UTF-16 with an accent is no valid UTF-8 either, and the advice below would garble it.
+  if (text === undefined ? bytes.subarray(0, 2).includes(0) : text.slice(0, 2).includes('\0'))
+    throw new UsageError(
+      `${path} has zero bytes, as UTF-16 without a byte order mark does. Save the file as "CSV UTF-8", or pass --encoding utf-16le or utf-16be`,
+    )
   // Any bytes are valid in each of these encodings, so a guess would garble names in silence.
   if (text === undefined)
     throw new UsageError(
       `${path}: line ${invalidLineIn(bytes)} is not UTF-8. Save the file as "CSV UTF-8", or name the encoding in which it was saved, such as --encoding windows-1252 for Western European languages, windows-1250 for Central European ones, windows-1251 for Cyrillic, or utf-16le`,
-    )
-  if (text.slice(0, 2).includes('\0'))
-    throw new UsageError(
-      `${path} has zero bytes, as UTF-16 without a byte order mark does. Save the file as "CSV UTF-8", or pass --encoding utf-16le or utf-16be`,
     )
   return text
 }
