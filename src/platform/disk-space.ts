@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
 import type { StatsFs } from 'node:fs'
-import { statfs } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { DiskSpace } from '../base/ports/environment.js'
 import { remember } from '../base/util/remember.js'
+import type { FileCalls } from './file-calls.js'
 
 /** Linux's type of the file systems whose drivers choose both sizes freely, such as virtiofs. */
 const FUSE = 0x65735546
@@ -13,8 +13,11 @@ const MAX_REMEMBERED = 64
 const asked = new Map<string, Promise<number | undefined>>()
 
 /** The space of the file system that holds a directory, or undefined if the system does not report it. */
-export async function diskSpace(directory: string): Promise<DiskSpace | undefined> {
-  const found = await statfs(directory).catch(() => undefined)
+export async function diskSpace(
+  calls: Pick<FileCalls, 'statfs'>,
+  directory: string,
+): Promise<DiskSpace | undefined> {
+  const found = await calls.statfs(directory).catch(() => undefined)
   if (!found || found.blocks === 0) return undefined
   const unit = await fragmentBytes(directory, found)
   if (unit === undefined) return undefined

@@ -20,6 +20,8 @@ export interface FileCalls {
   readdir(path: string): Promise<string[]>
   rename(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>
+  access(path: string): Promise<void>
+  statfs(path: string): Promise<fs.StatsFs>
 }
 
 /** On the four threads that Node.js shares among all files and name lookups of the process. */
@@ -37,6 +39,8 @@ export const onSharedThreads: FileCalls = {
   readdir: (path) => fs.promises.readdir(path),
   rename: (from, to) => fs.promises.rename(from, to),
   unlink: (path) => fs.promises.unlink(path),
+  access: (path) => fs.promises.access(path),
+  statfs: (path) => fs.promises.statfs(path),
 }
 
 /** On threads that only data directories use, so that a hung disk leaves the shared ones alone. */
@@ -57,6 +61,8 @@ function callsOn(threads: DiskThreads): FileCalls {
     readdir: (path) => threads.run((thread) => thread.call('readdirSync', path)),
     rename: (from, to) => threads.run((thread) => thread.call('renameSync', from, to)),
     unlink: (path) => threads.run((thread) => thread.call('unlinkSync', path)),
+    access: (path) => threads.run((thread) => thread.call('accessSync', path)),
+    statfs: (path) => threads.run((thread) => thread.call('statfsSync', path)),
   }
 }
 

@@ -107,7 +107,7 @@ class RealDisk implements Disk {
   }
 
   space(path: string): Promise<DiskSpace | undefined> {
-    return diskSpace(path)
+    return diskSpace(this.calls, path)
   }
 
   placeOf(path: string): Promise<DirectoryPlace> {

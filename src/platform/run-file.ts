@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import fs from 'node:fs'
 import { machineId } from './directory-place.js'
+import { onOwnThreads } from './file-calls.js'
 
 const RUN_FILE = /^run-[0-9a-f]{16}$/
 const MAX_TEXT_BYTES = 200
@@ -57,17 +58,19 @@ export class RunFile {
   }
 
   /** Checks by opening the file, which network file systems answer from their server instead of a cache. */
-  private opens(): Promise<boolean> {
-    return new Promise((resolve) => {
-      fs.open(this.path, 'r', (error, descriptor) => {
-        if (error === null) {
-          fs.close(descriptor, () => undefined)
-          resolve(true)
-        } else if (isGone(error)) resolve(false)
-        // Out of descriptors, for example.
-        else fs.access(this.path, (error) => resolve(error === null || !isGone(error)))
-      })
-    })
+  private async opens(): Promise<boolean> {
+    try {
+      const descriptor = await onOwnThreads.open(this.path, fs.constants.O_RDONLY)
+      onOwnThreads.close(descriptor).catch(() => undefined)
+      return true
+    } catch (error) {
+      if (isGone(error as NodeJS.ErrnoException)) return false
+      // The process may be out of descriptors, and this call needs none.
+      return onOwnThreads.access(this.path).then(
+        () => true,
+        (error: NodeJS.ErrnoException) => !isGone(error),
+      )
+    }
   }
 
   remove(): void {

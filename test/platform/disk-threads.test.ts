@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import { closeSync, openSync } from 'node:fs'
+import fs, { closeSync, openSync, readdirSync, rmSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import t from 'tap'
 import { FileNotFoundError } from '../../src/base/model/errors.js'
@@ -29,6 +30,28 @@ t.test('a data directory that hangs leaves saves and name lookups their threads'
   const writer = openSync(pipe, 'r+')
   for (const file of await Promise.all(hung)) await file.close()
   closeSync(writer)
+  await lock.release()
+})
+
+t.test('so do the checks of its free space, and of its lock on a network mount', async (t) => {
+  const directory = t.testdir()
+  const disk = createRealDisk()
+  const NFS = 0x6969
+  const statfsCalls = t.capture(fs.promises, 'statfs', async () => ({ type: NFS }))
+  syncBuiltinESMExports()
+  t.teardown(() => {
+    statfsCalls.restore()
+    syncBuiltinESMExports()
+  })
+  const lock = await disk.lock(directory)
+  t.equal(statfsCalls().length, 1, 'the start asks for the type of the file system')
+  const openCalls = t.capture(fs, 'open', fs.open)
+
+  t.ok((await disk.space?.(directory))?.totalBytes)
+  t.equal(await lock.isHeld?.(), true)
+  rmSync(join(directory, readdirSync(directory).find((name) => name.startsWith('run-'))!))
+  t.equal(await lock.isHeld?.(), false)
+  t.same([statfsCalls(), openCalls()], [[], []], 'none of that has taken a shared thread')
   await lock.release()
 })
 
