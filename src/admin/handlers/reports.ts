@@ -140,16 +140,14 @@ export function reportHandlers(
 }
 
 interface AskedFilter {
-  readonly storage?: string
   readonly since_ms?: number
   readonly until_ms?: number
 }
 
-/** As in every other route, a storage without a world is the shared one. */
+/** Gives the filter of a route the names that the library uses. */
 export function ledgerOptionsOf<Query extends AskedFilter>(query: Query) {
   const { since_ms: sinceMs, until_ms: untilMs, ...rest } = query
   return {
-    ...(query.storage !== undefined && { world: null }),
     ...rest,
     ...(sinceMs !== undefined && { sinceMs }),
     ...(untilMs !== undefined && { untilMs }),

@@ -152,8 +152,7 @@ async function readFiles(context: CommandContext, options: TimedOptions, query: 
     .then((file) => file && parseConfig(dataDir, file.text))
     .catch(() => undefined)
   const range = { sinceMs: query.since_ms, untilMs: query.until_ms }
-  const world = query.world ?? (query.storage === undefined ? undefined : null)
-  const filter = checkQuery({ ...query, ...range, world } as LedgerOptions, {
+  const filter = checkQuery({ ...query, ...range } as LedgerOptions, {
     namespace: config?.item_namespace,
   })
   const entries: Entry[] = (await collect(await readLedger(disk, dataDir, query.limit, filter))).map(toWire)

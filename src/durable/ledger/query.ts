@@ -17,16 +17,16 @@ export interface LedgerOptions {
   readonly item?: string | ItemKey
   /** Only lines about items that match this pattern, or hold one that does, as for `MeshNode.holders()`. */
   readonly pattern?: string
-  /** Only lines about the storages with this id, in any world unless `world` is given. */
+  /** Only lines about the storage with exactly this id, even with `loose`. */
   readonly storage?: string
-  /** Selects just one `storage`: that of this world, or with null the shared one. Its id then matches exactly, even with `loose`. */
+  /** The world of that `storage`. Without one, or with null, it is the shared storage. */
   readonly world?: string | null
   /** Only lines with exactly this `by`. */
   readonly by?: string
   /** Only lines of operations that named this scope, such as `{ player: 'steve' }`, whatever their `by`. */
   readonly scope?: CheckpointScope
   /**
-   * Searches as a person would: names match in any case, an item without data matches all of its variants, and the
+   * Searches as a person would: items and actors match in any case, an item without data matches all of its variants, and the
    * actor `steve` also matches `player:Steve`, as an actor or as a scope. Default false.
    */
   readonly loose?: boolean
@@ -69,11 +69,12 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
   const { world } = options
   if (world !== undefined && storage === undefined)
     throw new InvalidArgumentError('ledger: a world says which storage is meant, so name the storage too')
+  const ofStorage = world === undefined || world === null ? '' : checkWorldId(world)
   const query = {
     item: item === undefined ? undefined : canonicalItemKey(item, vocabulary.namespace),
     pattern: options.pattern,
     storage: storage === undefined ? undefined : checkStorageId(storage),
-    world: world === null ? '' : world === undefined ? undefined : checkWorldId(world),
+    world: storage === undefined ? undefined : ofStorage,
     by: by === undefined ? undefined : checkActor(by),
     scope: scope === undefined ? undefined : scopeKey(scope),
     sinceMs,

@@ -8,6 +8,7 @@ import {
   quantity,
   storageId,
   text,
+  worldId,
 } from '../fields.js'
 import { itemInput, itemOutput, readItem, writeItem } from '../item-json.js'
 import { repeatable } from '../operation.js'
@@ -43,6 +44,9 @@ export const ledgerOperations = {
     summary: 'Asks the ledgers of all servers who moved what, and returns the newest lines, oldest first.',
     input: {
       storage: v.exactOptional(storageId),
+      world: v.exactOptional(
+        described(worldId, 'The world of that storage. Without one, it is the shared storage.'),
+      ),
       item: v.exactOptional(itemInput),
       by: text,
       sinceMs: wallTime,

@@ -120,14 +120,15 @@ async function takersOf(
   const { signal, timeoutMs } = limit
   const { sums } = await node.ledger.sums({
     storage,
+    world: world ?? null,
     sinceMs,
-    groupBy: ['player', 'storage'],
+    groupBy: ['player'],
     limit: 100_000,
     timeoutMs,
     ...(signal && { signal }),
   })
   return sums
-    .filter((sum) => sum.item === item && sum.world === world && sum.withdrawn > 0n)
+    .filter((sum) => sum.item === item && sum.withdrawn > 0n)
     .filter(({ by }) => !by?.startsWith(ROLLBACK_BY) && !isSelected(by))
     .map(({ by, withdrawn }) => ({ by, amount: withdrawn }))
     .sort((left, right) => Number(right.amount - left.amount))

@@ -112,7 +112,8 @@ class Home {
   }
 
   all(options: LedgerOptions = {}): Promise<LedgerEntry[]> {
-    return this.run(collect(this.ledger.entries(checkQuery(options))))
+    // A server of 0.10.0 asks without a world, and only then does a storage match loosely.
+    return this.run(collect(this.ledger.entries({ ...checkQuery(options), world: undefined })))
   }
 
   crash(power: boolean): void {

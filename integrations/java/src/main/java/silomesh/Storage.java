@@ -232,8 +232,8 @@ public final class Storage {
      * @param before the {@code next} of the previous page, or null for the newest
      */
     public CompletableFuture<History> history(int limit, String before) {
-        return client.call("ledger.search", Json.fields("storage", id, "limit", limit, "before", before))
-                .thenApply(this::historyOf);
+        Map<String, Object> search = Json.fields("storage", id, "world", world, "limit", limit, "before", before);
+        return client.call("ledger.search", search).thenApply(Storage::historyOf);
     }
 
     /** Opens a copy of this storage that can be read without waiting. Close it when nothing shows it any more. */
@@ -246,10 +246,9 @@ public final class Storage {
         return client.enqueue(read("list", "limit", LARGEST_PAGE, "after", after), Storage::pageOf);
     }
 
-    private History historyOf(Map<String, Object> result) {
+    private static History historyOf(Map<String, Object> result) {
         List<Map<String, Object>> entries = Json.objects(result.get("entries"));
         List<Move> moves = entries.stream()
-                .filter(line -> Objects.equals(line.get("world"), world))
                 .filter(line -> "durable".equals(line.get("outcome")) || "compensated".equals(line.get("outcome")))
                 .map(Storage::moveOf)
                 .toList();

@@ -75,6 +75,7 @@ final class ClientTest extends NodeFixture {
                 List.of(history.moves().stream().map(move -> move.by() + " " + move.amount()).toList(),
                         history.isComplete()),
                 "who moved what");
+        assertEquals(List.of(), await(mesh.storage("history", "w").history(10, null)).moves(), "a namesake");
     }
 
     @Test
