@@ -1,9 +1,11 @@
 /** Runs every short sequence of `write-cases.json` through the machine and a naive store. Java's writer runs the same. */
+
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { markText } from '../../src/durable/checkpoints/mark.js'
 import { alternateMarkOf, makeSaveMark, type SaveMark } from '../../src/saves/core/save-mark.js'
 import { policyOf } from '../../src/saves/core/save-policy.js'
+import { failureOf } from '../../src/saves/core/store-failures.js'
 import { judgeStored } from '../../src/saves/core/stored-save.js'
 import { isWrite, RESTORE_SUSPECTED_AFTER_MS, step } from '../../src/saves/core/write-machine.js'
 import {
@@ -133,7 +135,8 @@ class World {
   private answer(call: StoreCall<Marked>): WriteEvent<Marked> {
     const { fate, variant } = this
     const failed = (kind: Failure['kind']) => ({ kind: 'failed', failure: { kind } }) as const
-    if (fate === 'away') return failed('outage')
+    if (fate === 'away')
+      return { kind: 'failed', failure: failureOf({ code: 'ECONNREFUSED', sqlState: '08001' }) }
     const showsLogout = saveOf(this.history.at(-2) ?? null) === LAST.mark.text
     if (!isWrite(call)) return { kind: 'read', mark: this.shown ?? undefined, carried: [], showsLogout }
     if (fate === 'rejected') return failed('rejection')
@@ -229,7 +232,8 @@ t.test('a save that was there before the logout does not pass for its successor'
 })
 
 t.test('a logout writes a save again that the store has lost', async (t) => {
-  for (const world of [new World(BLIND).run('log-out'), new World(SWAPPING).run('log-out', 'away')]) {
+  const afterOutage = [BLIND, SWAPPING].map((variant) => new World(variant).run('log-out', 'away'))
+  for (const world of [new World(BLIND).run('log-out'), ...afterOutage]) {
     world.history.push(null)
     t.same([world.run('stored').outcome, world.shown], ['done', LAST.mark.text])
   }

@@ -37,10 +37,19 @@ const CONTENT_ROUTINES = /jsonb|^checkStringLen$|^index_form_tuple|^_bt_check_th
 /** This error has the SQLSTATE of a lost connection, but the same save would cause it again. */
 const ER_NET_PACKET_TOO_LARGE = 1153
 
+/** No statement has been sent, because the database has refused the connection, or its name has not resolved. */
+const UNSENT_CODES: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', '57P03'])
+
 export function failureOf(error: unknown): Failure {
-  if (error instanceof SaveCallbackError || isOfUnavailableDatabase(error)) return { kind: 'outage', error }
-  if (error instanceof DiskError) return { kind: 'disk', error }
-  return { kind: error instanceof ConflictError ? 'conflict' : 'rejection', error }
+  const failure = { kind: kindOf(error), error }
+  const { code } = ((error instanceof SaveCallbackError ? error.cause : error) ?? {}) as { code?: unknown }
+  return UNSENT_CODES.has(code) ? { ...failure, isUnsent: true } : failure
+}
+
+function kindOf(error: unknown): Failure['kind'] {
+  if (error instanceof SaveCallbackError || isOfUnavailableDatabase(error)) return 'outage'
+  if (error instanceof DiskError) return 'disk'
+  return error instanceof ConflictError ? 'conflict' : 'rejection'
 }
 
 /** Whether the store is at fault and not the save. Such a failure does not count towards a retry limit. */

@@ -160,7 +160,9 @@ function afterRefusal<Save extends Marked>(
   { kind, save }: StoreWrite<Save>,
   failure: Failure,
 ): WriteState<Save> {
-  const isRefusedAttempt = kind === 'send' && save.mark.isClean && failure.kind === 'conflict'
+  // If a logout without a read has found the store away, the next read still precedes all of its writes.
+  const hadNoEffect = failure.kind === 'conflict' || (failure.isUnsent === true && state.isLogoutUnchecked)
+  const isRefusedAttempt = kind === 'send' && save.mark.isClean && hadNoEffect
   return { ...state, unrefusedCleanAttempts: state.unrefusedCleanAttempts - Number(isRefusedAttempt) }
 }
 

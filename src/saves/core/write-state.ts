@@ -24,6 +24,8 @@ export interface Failure {
    * - 'rejection': any other error, which a store may give for good.
    */
   readonly kind: 'stall' | 'outage' | 'disk' | 'conflict' | 'rejection'
+  /** Set if no connection could be made, so that the call has had no effect. */
+  readonly isUnsent?: true
   /** The store's own error, which the machine passes on without inspecting it. */
   readonly error?: unknown
 }
