@@ -10,7 +10,8 @@ local RETRY_S = 0.5
 -- A take that has to wait longer is deferred, so that it holds up no other map node.
 local DEFER_AFTER_MS = 20
 
-local queue = {}
+-- The waiting calls have the keys from `first` to `last`, so that neither end has to move the others.
+local queue, first, last = {}, 1, 0
 local token = read_token()
 -- The node lets only the newest instance of a name write.
 local instance = mod.random_id()
@@ -62,15 +63,18 @@ end
 
 local function finish(calls, results, failure)
 	is_sending = false
-	local deferred = 0
+	local deferred = {}
 	for index, call in ipairs(calls) do
 		local result = results and results[index] or { error = failure }
 		if result.deferred then
-			deferred = deferred + 1
-			table.insert(queue, deferred, call)
+			deferred[#deferred + 1] = call
 		else
 			call.callback(result)
 		end
+	end
+	first = first - #deferred
+	for index, call in ipairs(deferred) do
+		queue[first + index - 1] = call
 	end
 end
 
@@ -115,13 +119,14 @@ minetest.register_globalstep(function()
 	if is_sending or is_fenced then
 		return
 	end
-	if not client.is_answering() and not queue[1] then
+	if not client.is_answering() and not queue[first] then
 		-- Nodes keep their items until the connection works, so something else has to find that out.
 		client.call({ op = "totals", storage = mod.storage })
 	end
 	local calls, texts, bytes = {}, {}, 0
-	while queue[1] and #calls < MOST_OPERATIONS and bytes < MOST_BYTES do
-		local call = table.remove(queue, 1)
+	while queue[first] and #calls < MOST_OPERATIONS and bytes < MOST_BYTES do
+		local call = queue[first]
+		queue[first], first = nil, first + 1
 		calls[#calls + 1] = call
 		texts[#texts + 1] = call.text
 		bytes = bytes + #call.text
@@ -135,10 +140,9 @@ end)
 -- Queues an operation. The callback gets its result, which has the field `error` if it has failed. Callers
 -- wait for their results before they queue more, which bounds the queue while the node is away.
 function client.call(operation, callback)
-	table.insert(queue, {
-		text = assert(minetest.write_json(operation)),
-		callback = callback or function() end,
-	})
+	local text = assert(minetest.write_json(operation))
+	last = last + 1
+	queue[last] = { text = text, callback = callback or function() end }
 end
 
 -- Waits by long poll until the shared storage may have changed, and calls back with the cursor for the next wait.
