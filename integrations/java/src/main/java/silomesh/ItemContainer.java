@@ -31,8 +31,11 @@ public interface ItemContainer {
         long space = spaceFor(item);
         long left = space;
         for (Map.Entry<Item, Long> other : arriving.entrySet()) {
+            if (left <= 0 || space == Long.MAX_VALUE) {
+                break;
+            }
             long own = spaceFor(other.getKey());
-            if (own > 0 && own < Long.MAX_VALUE && space < Long.MAX_VALUE && left > 0) {
+            if (own > 0 && own < Long.MAX_VALUE) {
                 BigInteger unused = BigInteger.valueOf(Math.max(0, own - other.getValue()));
                 left -= space - unused.multiply(BigInteger.valueOf(space)).divide(BigInteger.valueOf(own)).longValue();
             }
