@@ -1,8 +1,11 @@
 import { openingsOf } from '../../src/saves/core/save-envelope.js'
 import type { SaveMark } from '../../src/saves/core/save-mark.js'
 import { SaveLoader } from '../../src/saves/handover/save-loader.js'
+import { SaveNumbers } from '../../src/saves/handover/save-numbers.js'
+import type { SaveParts } from '../../src/saves/save-parts.js'
 import { ClosedClaim } from '../../src/saves/session/closed-claim.js'
 import type { SessionDriver } from '../../src/saves/session/session-driver.js'
+import { SessionSnapshots } from '../../src/saves/session/session-snapshots.js'
 import type { Mutant } from './mutant.js'
 
 /** The private members that the mutants replace or read. */
@@ -13,8 +16,14 @@ interface Internals {
   takeOutOfStore(claim: { readonly loaded?: object }, signal: AbortSignal): Promise<boolean>
 }
 
+interface SnapshotsInternals {
+  readonly parts: SaveParts
+  readonly version: number | undefined
+  announceLogout(mark: SaveMark): void
+}
+
 const internals = ClosedClaim.prototype as unknown as Internals
-const common = { invariant: 'U21', alsoInvariants: ['U2'], workload: 'logins', withinSeeds: 40 } as const
+const common = { invariant: 'U21', alsoInvariants: ['U2'], workload: 'logins', withinSeeds: 120 } as const
 
 /** Logins that claim a closed save without one of the conditions for that. */
 export const claimMutants: readonly Mutant[] = [
@@ -40,6 +49,26 @@ export const claimMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'a-claim-takes-a-later-version-of-the-game',
+    apply: (run) =>
+      run.override(SaveNumbers.prototype, 'recordLogout', (record) => {
+        return function (this: SaveNumbers, logout) {
+          record.call(this, { ...logout, gameVersion: 0 })
+        }
+      }),
+  },
+  {
+    ...common,
+    name: 'a-claim-takes-a-save-that-carries-marks',
+    apply: (run) =>
+      run.override(SessionSnapshots.prototype as unknown as SnapshotsInternals, 'announceLogout', () => {
+        return function (this: SnapshotsInternals, mark) {
+          this.parts.numbers.recordLogout({ mark, gameVersion: this.version ?? 0 })
+        }
+      }),
+  },
+  {
+    ...common,
     name: 'an-unanswered-claim-is-forgotten',
     apply: (run) =>
       run.override(internals, 'takeOutOfStore', (takeOut) => {
@@ -50,7 +79,6 @@ export const claimMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    withinSeeds: 120,
     name: 'a-claim-is-forgotten-although-giving-it-back-has-failed',
     apply: (run) =>
       run.override(internals, 'takeOutOfStore', (takeOut) => {

@@ -2,9 +2,9 @@ import { ConflictError } from '../../../src/base/model/errors.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { OwnSlot } from '../../../src/save-stores/save-slot.js'
 import { type SwappingStore, saveStores } from '../../../src/save-stores/save-stores.js'
-import { unwrapState } from '../../../src/saves/core/save-envelope.js'
+import { gameVersionOf, takeOverFactsOf, unwrapState } from '../../../src/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../src/saves/core/save-mark.js'
-import type { StoredSave } from '../../../src/saves/save-options.js'
+import type { MarkSwap, StoredSave } from '../../../src/saves/save-options.js'
 import { requireDurableMark } from '../../checkers/marks-durable.js'
 import type { Run } from '../../run/run.js'
 import type { Traveller } from '../../run/travellers.js'
@@ -43,7 +43,7 @@ export class Commuter implements Traveller {
   }
 
   /** The save as one process sees it, under the code that all stores of the package share. */
-  storeOver(line: Line): SwappingStore {
+  storeOver(line: Line, readableVersion: number): SwappingStore {
     const unused = (): never => {
       throw new Error('the workload makes no such call')
     }
@@ -51,11 +51,13 @@ export class Commuter implements Traveller {
       read: () => line.send(() => structuredClone(this.row.visible)),
       swap: async (expected, { json, mark }) => {
         const isSwapped = await this.send(line, () => this.swap({ state: JSON.parse(json), mark }, expected))
-        if (isSwapped && expected !== null && parseSaveMark(expected)?.isClean && expected !== mark)
-          this.replaced.set(line, (this.replaced.get(line) ?? new Set()).add(expected))
+        // A logout that is written again under an equivalent mark remains the newest save.
+        const isLogin = parseSaveMark(expected)?.isClean === true && !parseSaveMark(mark)!.isClean
+        if (isSwapped && isLogin)
+          this.replaced.set(line, (this.replaced.get(line) ?? new Set()).add(expected!))
         return isSwapped
       },
-      claim: ({ expected, mark }) => this.claim(line, expected, mark),
+      claim: (swap) => this.claim(line, swap, readableVersion),
       readRaw: unused,
       remove: unused,
     }
@@ -70,7 +72,11 @@ export class Commuter implements Traveller {
     }).of(this.scope.player)
   }
 
-  private claim(line: Line, expected: string, mark: string): Promise<string | undefined> {
+  private claim(
+    line: Line,
+    { expected, mark }: MarkSwap,
+    readableVersion: number,
+  ): Promise<string | undefined> {
     const { run } = this
     const { number } = line.server
     const isGivenBack = parseSaveMark(mark)!.isClean
@@ -83,6 +89,13 @@ export class Commuter implements Traveller {
       const isSwapped = this.swap({ state, mark }, expected)
       if (isGivenBack) run.coverage.count('claims', 'given back')
       else run.coverage.count('claims', isSwapped ? 'stored' : 'missed')
+      const { carried } = takeOverFactsOf(state, `player:${this.scope.player}`)
+      if (isSwapped && (carried.length > 0 || gameVersionOf(state) > readableVersion))
+        run.fail(
+          'U21',
+          `a save of ${this.scope.player} is claimed that its login may not load at once`,
+          number,
+        )
       return isSwapped ? JSON.stringify(state) : undefined
     })
   }

@@ -11,12 +11,22 @@ import { gameFailure, TravellersInventory } from '../travellers-inventory.js'
 import { SESSION_REFUSALS } from '../visit.js'
 import type { Commuter } from './commuter.js'
 
-const REFUSALS = new Set([...SESSION_REFUSALS, 'CONFLICT'])
+const REFUSALS = new Set([...SESSION_REFUSALS, 'CONFLICT', 'SAVE_TOO_NEW'])
 const MOST_MOVES = 3
 const MOST_PAUSE_MS = 100
 const ABORT_WITHIN_MS = 60
-/** The shares of logins that the game refuses, that the player aborts, at which the game changes the state, and that a crash follows. */
-const SHARES = { refused: 0.1, aborted: 0.1, changed: 0.2, crashed: 0.03 } as const
+/**
+ * The shares of logins that the game refuses, that the player aborts, at which the game changes the state, and that a crash follows. An
+ * upgraded game writes the next version, which an outdated one refuses.
+ */
+const SHARES = {
+  refused: 0.1,
+  aborted: 0.1,
+  changed: 0.2,
+  crashed: 0.03,
+  upgraded: 0.15,
+  outdated: 0.15,
+} as const
 const CRASH = { withinMs: 80, forMs: 300 } as const
 
 /** The revision counts the logins at which the game has changed the state. */
@@ -74,13 +84,17 @@ export class ShortVisit {
 
   private open(node: MeshNode): Promise<SaveSession> {
     const { commuter, inventory, random } = this
-    const store = commuter.storeOver(this.line)
+    const version = Number(this.suffers('upgraded'))
+    const acceptUpToVersion = this.suffers('outdated') ? version : 1
+    const store = commuter.storeOver(this.line, acceptUpToVersion)
     const abort = new AbortController()
     if (this.suffers('aborted'))
       void pauseOf(node, random.uniform() * ABORT_WITHIN_MS).then(() => abort.abort())
     return node.saves.open<Belongings>(commuter.scope, {
       ...store,
       claim: claimOf(store),
+      version,
+      acceptUpToVersion,
       inventory,
       snapshot: () => ({ items: inventory.items, revision: this.revision }),
       apply: ({ items, revision } = { items: STARTING_ITEMS, revision: 0 }) => {
