@@ -139,7 +139,7 @@ async function visit({ serverIn }: Network, number: number, played: Played): Pro
     await move('insert', 'insert', 'guild', 2 * (number + 1) + (round % 2), 16)
     await move('purchase', 'buy', 'shop', 0, 1)
   }
-  await note('logout', await ask('logOut'))
+  await note('first logout', await ask('logOut'))
   await note('login', await ask('logIn'))
   const leavingMs = await ask('logOut')
   region = REGIONS[(number + 1) % REGIONS.length]!
