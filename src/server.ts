@@ -1,9 +1,10 @@
 /**
- * Starts a game server. It assembles a node, its stores, its sessions and the operator's socket, all of which the
- * other entry points also offer one by one.
+ * All that a game needs: `startServer`, the stores of saves, and the functions for items. `startServer` assembles a node, its
+ * sessions and the operator's socket, which the other entry points also offer one by one.
  * @module silo-mesh/server
  */
 
+export { formatDecimal, parseDecimal } from './base/model/decimal.js'
 export {
   AbortedError,
   AddressInUseError,
@@ -87,10 +88,32 @@ export {
   UnknownBackendError,
   WorldNotHostedError,
 } from './base/model/errors.js'
-export type { PreparedItem } from './base/model/items/item-key.js'
+export { gameText } from './base/model/items/game-text.js'
+export { itemFromJson, itemFromPaper } from './base/model/items/item-from-json.js'
+export { itemFromNbt } from './base/model/items/item-from-nbt.js'
+export {
+  canonicalItemKey,
+  type ItemKey,
+  type PreparedItem,
+  parseItemKey,
+} from './base/model/items/item-key.js'
+export { itemToJson } from './base/model/items/item-to-json.js'
+export { itemToNbt } from './base/model/items/item-to-nbt.js'
+export { ItemNumber } from './base/model/items/item-value.js'
+export { MINECRAFT_TYPES } from './base/model/items/minecraft-types.js'
+export type { Anchor } from './consensus/registry/anchor.js'
+export type { AttachedContainer } from './items/containers/attached-container.js'
 export type { Container, ContainerStack } from './items/containers/container.js'
+export { redeemInvite } from './node/api/redeem-invite.js'
 export type { ServerKind } from './node/config/kinds.js'
 export type { MeshNode } from './node/mesh-node.js'
+export { customSaves, type SaveDriver, type SaveSwap } from './save-stores/custom-saves.js'
+export { folderSaves } from './save-stores/folder-saves.js'
+export { mariadbSaves } from './save-stores/mariadb-saves.js'
+export { memorySaves } from './save-stores/memory-saves.js'
+export { postgresSaves } from './save-stores/postgres-saves.js'
+export { saveFile } from './save-stores/save-file.js'
+export type { SaveStores } from './save-stores/save-stores.js'
 export type { InventoryChange } from './saves/core/save-correction.js'
 export type { ItemCounts } from './saves/inventory/plain-inventory.js'
 export { type SlotMapping, slotContainer } from './saves/inventory/slot-container.js'
