@@ -22,6 +22,11 @@ function storagesOf(node: MeshNode, id: string) {
   return [...lots, ...['stall', 'vault', 'bank', 'mailbox'].map((kind) => `${kind}:${id}`)]
 }
 
+/**
+ * Returns false while a crashed server has yet to reconcile the save. An old account that was never imported needs one
+ * login first. The former id keeps its debts, and the mailbox must have no capacity. With several `inventories`,
+ * repeat each move for every one of them.
+ */
 export async function mergeInto(server: GameServer, formerId: string, id: string) {
   // The login would create a save, with another starter kit.
   if (!(await server.players.of(formerId).read())) throw new Error(`${formerId} has no save`)
@@ -39,6 +44,7 @@ export async function mergeInto(server: GameServer, formerId: string, id: string
   }
 }
 
+/** Keep the player from logging in meanwhile. Also delete the files that `moveIn` would read. */
 export async function deletePlayer(server: GameServer, id: string, deleteOldAccount: () => unknown) {
   await settled(server, 'player', id)
   await deleteOldAccount() // Otherwise `create` would import it again.
@@ -70,6 +76,7 @@ export async function* allSaves(server: GameServer) {
   for await (const id of server.chunks?.list() ?? []) yield settled(server, 'chunk', id)
 }
 
+/** Keeps the museum and the storages of worlds. Remove the calls of `moveIn` first. */
 export async function wipe(server: GameServer) {
   const { chunks, node, players } = server
   for await (const { kind, id } of allSaves(server)) await (kind === 'player' ? players : chunks!).delete(id)

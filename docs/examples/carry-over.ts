@@ -1,8 +1,7 @@
-// Carries the players of a lone server over from its folder to a database, as in docs/guide/production.md.
+// Carries the players of a lone server over from its folder to a database, as in docs/guide/save-stores.md.
 import { log } from 'node:console'
 import { setTimeout } from 'node:timers/promises'
-import { folderSaves, SaveStoreForeignError } from 'silo-mesh'
-import { startServer } from 'silo-mesh/server'
+import { folderSaves, SaveStoreForeignError, startServer } from 'silo-mesh/server'
 
 const former = folderSaves('data/saves/players')
 const server = await startServer({

@@ -1,11 +1,25 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { redeemInvite } from 'silo-mesh'
-import { type GameServer, type ItemCounts, type LoadOptions, startServer } from 'silo-mesh/server'
+import {
+  type GameServer,
+  type ItemCounts,
+  type LoadOptions,
+  redeemInvite,
+  startServer,
+} from 'silo-mesh/server'
 
 interface Hero {
   bag: ItemCounts
 }
 
+/**
+ * Give each home its own `serverId`, and never change it, because it becomes part of its players' ids. Only the first
+ * start needs the token. Chunks need `onlyMeshStore: false` and such ids too. Use the long id in every command, and
+ * run it on that player's home.
+ *
+ * `doctor` remarks that the servers keep their players in different stores, which is intended here, so do not run
+ * `saves use-store`. While the keeper is off, players can log in and insert, but the idle items are out of reach. A
+ * home that restarts after a crash loads a save with unsaved insertions only once another server answers.
+ */
 export async function startAtHome(serverId: string, folder: string, token = '') {
   const [dataDir, joined] = [`${folder}/mesh`, `${folder}/joined.json`]
   if (!existsSync(joined))

@@ -1,6 +1,6 @@
 // The hopper of docs/guide/recipes.md.
-import type { AttachedContainer } from 'silo-mesh'
 import {
+  type AttachedContainer,
   type GameServer,
   type ItemCounts,
   type LoadedChunk,

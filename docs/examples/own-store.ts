@@ -1,7 +1,12 @@
 // The store of one's own in docs/guide/save-stores.md. Redis needs `appendfsync always` for it, and no automatic failover.
 import type { Redis } from 'ioredis'
-import { customSaves, type SaveDriver, type SaveSwap } from 'silo-mesh'
-import type { ItemCounts, SaveDescription } from 'silo-mesh/server'
+import {
+  customSaves,
+  type ItemCounts,
+  type SaveDescription,
+  type SaveDriver,
+  type SaveSwap,
+} from 'silo-mesh/server'
 
 /** Each table is two hashes by id, one of states and one of marks. */
 const keysOf = (table: string) => [`saves:${table}`, `marks:${table}`] as const

@@ -1,7 +1,7 @@
 import { log } from 'node:console'
 import { createPool } from 'mysql2/promise'
 import pg from 'pg'
-import { mariadbSaves, postgresSaves, type SaveStores, saveFile } from 'silo-mesh'
+import { mariadbSaves, postgresSaves, type SaveStores, saveFile } from 'silo-mesh/server'
 
 export function onPostgres(url: string) {
   const pool = new pg.Pool({ connectionString: url })

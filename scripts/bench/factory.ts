@@ -31,7 +31,7 @@ const LABEL_WIDTH = 20
 
 /**
  * How fairly and cheaply machines on many servers share what a few servers produce, beside a central pool that divides evenly. It
- * runs in virtual time, so all figures but the CPU depend on the seed and not on the machine. docs/reference/performance.md has
+ * runs in virtual time, so all figures but the CPU depend on the seed and not on the machine. README.md beside this file has
  * the method.
  */
 export const factory: Benchmark = {

@@ -65,7 +65,7 @@ export function checkKnownStores(
       )
     else if (copies.length < seenAt.length)
       unchecked.push(
-        `whether ${seenAt.join(' and ')} are one store. They share an identity, so if one began as a copy of another, give it an identity of its own (docs/guide/database.md)`,
+        `whether ${seenAt.join(' and ')} are one store. They share an identity, so if one began as a copy of another, give it an identity of its own (docs/guide/save-stores.md)`,
       )
     else if (!write)
       unchecked.push(

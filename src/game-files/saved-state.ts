@@ -12,6 +12,7 @@ export interface SavedState<State> {
   readonly state: State
   /**
    * Store this with the data and return it from `load`. It is undefined if unknown, as for a file saved without one.
+   * Such a file counts as a concurrent change, and so does one that has missed the changes of 512 server runs.
    */
   readonly version: StateVersion | undefined
 }
@@ -24,13 +25,20 @@ export interface PersistenceProvider<State> {
    * After any other, your copy is not written until it has been read.
    */
   load(): Promise<SavedState<State> | undefined>
-  /** Saves the state atomically. */
+  /**
+   * Saves the state atomically.
+   * It gets a decoded copy of the state. If the codec does not give back an equal state, it gets the game's own
+   * object, and must serialise that before its first `await`.
+   */
   save(saved: SavedState<State>): Promise<void>
 }
 
 /** Turns a state into bytes and back. */
 export interface StateCodec<State> {
-  /** Gives the bytes of a state, at most 4 MiB. */
+  /**
+   * Gives the bytes of a state, at most 4 MiB.
+   * Equal states must give equal bytes.
+   */
   encode(state: State): Uint8Array
   /** Reads what `encode` has written, perhaps in an earlier version of the host. It may throw. */
   decode(bytes: Uint8Array): State

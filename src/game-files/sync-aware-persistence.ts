@@ -43,7 +43,11 @@ export interface SyncAwarePersistenceOptions<State> {
   readonly resolver: StateResolver<State>
   /** How long a call waits for other servers, in milliseconds; default 5,000. Then it goes on without them. */
   readonly timeoutMs?: number
-  /** How long the cluster keeps a copy at least after its last save, in milliseconds; default 30 days. */
+  /**
+   * How long the cluster keeps a copy at least after its last save, in milliseconds; default 30 days.
+   * It lasts at most a sixteenth longer, and an unchanged state is sent again after a sixteenth. Every server holds
+   * each server's copy in memory.
+   */
   readonly timeToLiveMs?: number
 }
 
@@ -145,6 +149,7 @@ export class SyncAwarePersistence<State> {
   /**
    * Loads the host's copy, merges it with the cluster's, and updates both. An unresponsive cluster or an unreadable
    * copy is reported in `problems` and does not fail the call.
+   * Its result has no edits that were made meanwhile, so use `save` to fetch changes while players edit.
    * @throws OverloadedError when too many calls are waiting
    */
   load(): Promise<MergedState<State>> {
@@ -181,6 +186,10 @@ export class SyncAwarePersistence<State> {
    * to the host's copy and then to the cluster. If another server has saved in the meantime, the result contains both sets of
    * changes; continue from that result at once. It also has the edits that were made during the call, which the next save stores.
    * A state with unchanged bytes is no change, and only fetches the others' changes.
+   *
+   * Each of several overlapping calls must include the changes of the one before, and only the last returns the merged
+   * state. The write of the host's copy never waits for another server. A save that had not reached a majority of the
+   * servers can be lost with its disk.
    * @throws what the host's `save` throws, or its `load` if the host's copy has yet to be read, in which cases the cluster is
    * unchanged; what `current` throws, after the state is saved; OverloadedError beyond 64 waiting calls, the last of which then saves this state
    */

@@ -32,7 +32,7 @@ export function unsupportedPlatform(addon: keyof typeof ADDONS, cause: unknown):
   const { feature, linux } = ADDONS[addon]
   const reason = String((cause as Error).message).split('\n')[0]
   return new ConfigError(
-    `${feature} need a native addon that does not load on ${platformName()} (${reason}). Use macOS, Windows or ${linux}. You can also connect the servers through a backend, which needs no addon. See docs/reference/platforms.md`,
+    `${feature} need a native addon that does not load on ${platformName()} (${reason}). Use macOS, Windows or ${linux}. You can also connect the servers through a backend, which needs no addon. See docs/operations/deploying.md`,
     { cause },
   )
 }

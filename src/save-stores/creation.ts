@@ -7,9 +7,16 @@ export interface SaveStoresOptions {
   /**
    * Whether the store creates its table or folder if that is missing at its first use. The default is true. With false,
    * a server that starts during a restore, or with a wrong name, does not take everybody for a new player.
+   * A running server never creates it again, and its calls fail with SaveCallbackError while it is missing.
    */
   readonly create?: boolean | undefined
-  /** Keeps a copy of each save at its logout and at an interval during play. `{}` gives the defaults. Without it none is kept. */
+  /**
+   * Keeps a copy of each save at its logout and at an interval during play. `{}` gives the defaults. Without it none
+   * is kept.
+   * Copies are made after the save is stored, a move never waits for one, and a failure only causes a warning. Expired
+   * ones are removed at most once an hour, 500 at a time, and only while this is on. The copies of a save that has
+   * gone missing stay.
+   */
   readonly keepEarlier?: KeepEarlierOptions | undefined
 }
 

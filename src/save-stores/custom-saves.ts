@@ -40,7 +40,13 @@ export interface SaveSwap extends SaveKey, SaveRecord {
 export interface SaveDriver {
   /** Returns the latest completed write of any server, never that of a cache or a replica, or undefined if there is no save. */
   read(key: SaveKey, context: SaveCallContext): Promise<SaveRecord | undefined>
-  /** Atomically replaces the save if it has the `expected` mark, and returns whether it has matched, even if nothing has changed. */
+  /**
+   * Atomically replaces the save if it has the `expected` mark, and returns whether it has matched, even if nothing
+   * has changed.
+   * Return false only if nothing was stored, and throw if an earlier try of the driver's own may have been. After a
+   * write without an answer, a save may replace itself, and that commit must wait for the replicas like any other.
+   * MySQL and MariaDB skip an `UPDATE` that changes nothing, so increment a column there.
+   */
   swap(swap: SaveSwap, context: SaveCallContext): Promise<boolean>
   /** Atomically removes the save if it has the `expected` mark, and returns whether it did. */
   remove(key: SaveKey & Pick<SaveSwap, 'expected'>, context: SaveCallContext): Promise<boolean>

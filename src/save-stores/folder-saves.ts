@@ -22,6 +22,9 @@ const FORMER_SUFFIX = '.json'
 /**
  * Keeps saves in a folder that the servers of one machine share, and creates it if it is missing at first. It must be on
  * a local file system, and not on NFS or SMB. A file `<id>.json` that `saveFile` has left in that folder is carried over.
+ * The store takes no lock, and its concurrent writes are tested only on Linux. Folders side by side commit deals
+ * together, so move or copy them only together and under their names. A save has at most 256 MB. A deleted one leaves
+ * a file with the mark `moved:deleted`, which may be removed while no server runs.
  * @throws InvalidArgumentError
  */
 export function folderSaves(path: string, options: SaveStoresOptions = {}): ArchivingSaveStores {

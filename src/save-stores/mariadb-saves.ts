@@ -16,6 +16,9 @@ import { earlierTableOf, quoteTableName } from './table-name.js'
 /**
  * Keeps saves in a table of MariaDB or MySQL, and creates the table if it is missing at first. The pool comes from
  * `mysql2` or `mysql2/promise`, and stays the game's: end it after the node has stopped.
+ * It refuses a table with other column types, or without the key. `max_allowed_packet` limits the size of a save.
+ * Without `autocommit`, a game server that freezes before its commit keeps that one save locked. A user who may
+ * override `read_only`, such as `root`, goes on writing to a former primary.
  * @throws InvalidArgumentError
  */
 export function mariadbSaves(

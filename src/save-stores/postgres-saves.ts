@@ -16,6 +16,11 @@ import { earlierTableOf, quoteTableName } from './table-name.js'
 /**
  * Keeps saves in a table of PostgreSQL, and creates the table if it is missing at first. The pool stays the game's: end
  * it after the node has stopped. Each write is one statement, so a server that freezes holds no lock.
+ * The name is in lower case, and may have the form `schema.table`. An existing table `(id, state, mark)` with the
+ * state as JSON text can be shared with the game's former store. The pool's type parsers, character set and isolation
+ * level do not matter, and a save commits synchronously even where `synchronous_commit` is off. A single `Client`, or
+ * an object that only has `query`, cannot recover from an outage, and neither can a pool on all of whose connections
+ * the game's own queries hang. `keepEarlier` needs a `Pool`.
  * @throws InvalidArgumentError
  */
 export function postgresSaves(

@@ -65,6 +65,9 @@ export interface SaveStoreOptions {
   /**
    * Where the game used to keep this save, such as `saveFile(path)`. That save is loaded while the new store has none. The
    * first write then labels it as moved, so that a server which still uses it refuses the login.
+   * That label is a second write, which a crash or a read-only store can prevent. To move saves back, swap the two
+   * stores, but first delete the former copies whose mark lacks the prefix `moved:`, because they would be loaded
+   * although they are outdated.
    */
   readonly from?: FormerStore | undefined
 }
@@ -74,6 +77,7 @@ export interface SaveStores {
   /**
    * Returns the store of one save; spread it into the options of `Saves.open()`. An id has 1 to 255 characters, and is
    * compared exactly.
+   * A wrapper around its `read` must pass its argument on, because the store reports its identity through it.
    * @throws InvalidArgumentError
    */
   of(id: string, options?: SaveStoreOptions): SwappingStore
@@ -84,11 +88,16 @@ export interface ManagedSaveStores extends SaveStores {
   /**
    * Yields the id of every save once, in no particular order. A save that has moved to another store is left out, and one
    * that is made or deleted meanwhile may be.
+   * A folder also lists the `<id>.json` files of `saveFile`. Like a `read()` without arguments, this accepts a
+   * read-only database.
    */
   list(options?: Partial<SaveCallContext>): AsyncIterable<string>
   /**
    * Deletes a save with its debts, its earlier saves and its former copies, so that the next login is a first one. Pass the same `from` as
    * to `of`. Resolves to false if there was nothing to delete.
+   * That store must be writable. If a row is deleted by hand and its former copy stays, logins fail with
+   * SaveDamagedError until this is called. A damaged save is refused, because it might be open. Without access to the
+   * table of earlier saves, the call fails if `keepEarlier` is on, and otherwise warns.
    * @throws SaveInUseError if the save was not closed; ConflictError if it carries the mark of a server that has yet to
    * reconcile it; SaveDamagedError, InvalidArgumentError
    */

@@ -158,6 +158,15 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * The component that identifies a unique item while its other data changes, such as `'serial'`. A debt that finds no exact
    * match then takes an item with the same id and the same value of this component, unless that holds other items.
    * By default, and for items without the component, a debt takes only exact matches.
+   *
+   * The component is at the top level of an item's data, and its name is case-sensitive. If the serial number is
+   * inside `custom_data`, name that, and put nothing there that changes. Values are compared with their types, so `7`
+   * is not `7L`. The Java client and the Luanti mod lack this option. An item counts as holding others if it has a
+   * component named `container`, `bundle_contents`, `charged_projectiles`, `items`, `contents` or `inventory`, in any
+   * case and namespace. Where its data differs from the owed item's, outside `attribute_modifiers`, so does one of
+   * those names at any depth, a field `item`, and a field `count`, `amount` or `quantity` in an entry of a list or
+   * beside an `id` or `item`. The debt stays open until such an item is emptied, and the contents of an owed bag are
+   * not looked for elsewhere.
    */
   readonly identityComponent?: string | undefined
   /**
@@ -176,6 +185,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /**
    * Tells the game of changes to its containers that it has not asked for: corrections, settled debts and the moves of attached machines.
    * It is called in a microtask after the change, and so before the game's next event, but neither during the login nor after the session's end.
+   * A debt can take items out of a trade's window, so withdraw both players' consent here.
    */
   readonly onInventoryChanged?: ((changes: readonly InventoryChange[]) => unknown) | undefined
   /** Replaces the live state with the stored one. It is called once, with undefined on a first login. */
@@ -184,6 +194,9 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * Returns the live state, synchronously. It must include the items, and be data that JSON can hold. The session copies it at once,
    * for the last time before `SaveSession.signal` fires. While a `SaveSession.run()` is in flight, it has to work until
    * `SaveSession.close()` has settled.
+   *
+   * Let it and `apply` close over the objects of one login. If they looked the player up by id, a second login would
+   * make the first session save the wrong object.
    */
   readonly snapshot: () => State
   /**
@@ -208,17 +221,27 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * double what the player has dropped or handed over there since the last save. The default is 60,000. The time counts across
    * logins, and one that reaches `timeoutMs` earlier rejects with SaveOwnerUnavailableError. With an explicit undefined the limit is
    * `timeoutMs`, and every login succeeds.
+   *
+   * Silence counts from the last heartbeat, and begins anew when a login sees that the server has stored another save.
+   * For a server that answers, only the time in which logins are waiting counts. A server that was still running
+   * reports what the player had gained or lost there outside storages, in its log and for a day in `silo-mesh doctor`.
    */
   readonly takeOverSilentAfterMs?: number | undefined
   /**
    * Tells the game what a reconciliation has undone or corrected, or that none is possible, so that it can tell the
    * player. It is called after `open` has resolved, and only once the outcome is saved. There is nothing left to apply.
+   * Only the session that reconciles a save hears of it. A restarted server reconciles the saves of offline players by
+   * itself, and only the ledger has those undos. A payment `from` a storage is listed as a take and an insertion, and
+   * a correction is listed even if it has become a debt.
    */
   readonly onReconciled?: ((reconciliation: SaveReconciliation) => unknown) | undefined
   /**
    * Is called when a save fails after the login, at most twice a second. It only informs the game. An outage of the store ends no
    * session, and a state that cannot be saved ends its session with SaveStateRefusedError unless the game repairs it within ten
    * seconds. A last snapshot that fails is taken once more when this callback has returned.
+   *
+   * A save also fails for an object with private fields and no `toJSON`, if the state lacks the items of one of its
+   * inventories, and while another session has the same inventory object.
    */
   readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined
   /**
@@ -230,6 +253,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * Opens the save only if no server has a session of it, and otherwise rejects with SaveInUseError, as an admin's tool
    * needs it. Such a call never ends a session and never takes a save over, but it loads
    * the save of a retired server wherever a login would. A later login ends its session as usual.
+   *
+   * One with `refuseOnline` does not.
    */
   readonly ifOffline?: boolean | undefined
   /**
@@ -260,6 +285,9 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /**
    * The `mark` of a SaveOwnerRetiredError or SaveUnverifiableError. That one save is then loaded as it is, although
    * items that were moved after it was written may be doubled or lost. A save that can be reconciled still is.
+   * It has no effect while the save's server is merely away, and takes effect after `timeoutMs` if the mesh has never
+   * heard of that server. Accepting an outdated copy causes a warning in the log, in `onReconciled`, and for a day in
+   * `silo-mesh doctor`.
    */
   readonly accept?: string | undefined
   /**

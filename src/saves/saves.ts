@@ -98,6 +98,9 @@ export class Saves {
    * `standingReport` for as long as that takes.
    *
    * If the promise rejects, the game must not let anybody play with the state, even if `apply` has been called.
+   *
+   * That wait is needed because the others could mistake it for a dead server of its name, and because it cannot know
+   * yet whether a restore has replaced its store.
    * @throws SaveOwnerUnavailableError, SaveInUseError, SaveCallbackError, SaveWriteStalledError: try again later.
    * @throws SaveOwnerRetiredError, SaveUnverifiableError: the save can only be opened with `accept`.
    * @throws SaveDamagedError, SaveTooNewError, SaveStoreForeignError, SaveStoreReplacedError, InvalidArgumentError, ConfigError: nothing has changed.
@@ -115,6 +118,11 @@ export class Saves {
    *
    * The callback must be synchronous. If it throws after it has changed a state, or takes a count below zero, nothing of the deal is
    * stored, and the sessions end in the same way. If it throws before any change, they go on.
+   *
+   * Only the counts that the callback leaves are checked, for every name that is an item id, and not their sum, so
+   * code that deletes an overdrawn count hides its mistake. Outside deals a negative count is saved and logged,
+   * because rolling back only the payer would create what the payee has got. A snapshot may note the present time of
+   * the node's clock, in milliseconds or as a `Date`, but any other value that changes by itself counts as a change.
    * @throws TogetherRefusedError, InvalidArgumentError or ConflictError without having called it
    * @throws what it throws, and InvalidArgumentError if it returns a promise or overdraws a count
    */

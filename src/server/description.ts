@@ -13,7 +13,12 @@ import {
   withDefaults,
 } from '../saves/save-options.js'
 
-/** Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container such as `slotContainer` makes. */
+/**
+ * Counts by item, such as `{ 'minecraft:diamond': 64 }`, or a container such as `slotContainer` makes.
+ * A record that has an item keeps its key. A new item is spelt with its namespace unless the record's other items, or
+ * else the session's own calls, leave that out. A game with short ids therefore begins every record with one of them,
+ * as in `{ gold: 0 }`. An emptied count stays at 0, unless its item has data.
+ */
 export type Items = ItemCounts | Container<Amount>
 
 /**
@@ -25,21 +30,33 @@ export interface SaveDescription<State> {
   /**
    * Returns the state of a first login, with the starter kit or from the game's former account. The game gets a copy of it, as if it
    * had been saved and loaded. It is called again if that login fails before its save is stored, so it must only read.
+   * The copy lets all players share one starter kit. If the former account cannot be read, it must throw, or the
+   * player would start anew for good.
    */
   create(id: string, node: MeshNode): State | Promise<State>
   /**
    * Makes a state of what was saved, which may be from any earlier version of the game. It adds the fields and inventories that are
    * new since, and rebuilds objects of the game's own classes from what their `toJSON` gave. The operator's tools call it too, so it
    * must have no other effect.
+   *
+   * Its result is not copied, so a login is refused if it shares an inventory with another player.
    */
   // biome-ignore lint/suspicious/noExplicitAny: like the result of JSON.parse, it has whatever type the game declares for it
   revive?(saved: any, node: MeshNode): State
   /**
    * A whole number, 0 by default. Raise it in each release that saves something which earlier ones would drop. A server refuses the
    * save of a later version with SaveTooNewError.
+   * The support desk's commands raise a save's version like a login, so run them on an updated server. If an older
+   * server has crashed with unsaved moves of such a save, they are undone once it is updated, or once it is back and
+   * the player is online.
    */
   readonly version?: number | undefined
-  /** Also loads the saves of later versions up to this one, after their release was taken back. What this build does not save is then lost. */
+  /**
+   * Also loads the saves of later versions up to this one, after their release was taken back. What this build does
+   * not save is then lost.
+   * It also cannot see the inventories that they have added, so restoring a player would give their items a second
+   * time. Give the next release a version above this number.
+   */
   readonly acceptUpToVersion?: number | undefined
   /** Returns the items in a state. The session changes them in place. */
   inventory?(state: State): Items

@@ -177,7 +177,15 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     return { state, session }
   }
 
-  /** Loads a chunk with machines, by an id such as `overworld/0,0`. @throws ConfigError without a description of chunks; DisposableError on a disposable server; SaveInUseError if another server's game has it; as `logIn` */
+  /**
+   * Loads a chunk with machines, by an id such as `overworld/0,0`.
+   * The chunk is saved at each load and unload, and every 30 seconds if it has changed. A load waits for the last save
+   * of an earlier one. After a crash it fails with SaveOwnerUnavailableError until its server is back or retired, and
+   * if it had unsaved insertions, until that server has heard from a peer. If the engine stores the machines' slots
+   * too, overwrite them from the state, which also keeps the items of a block that the engine has forgotten.
+   * @throws ConfigError without a description of chunks; DisposableError on a disposable server; SaveInUseError if
+   * another server's game has it; as `logIn`
+   */
   async loadChunk(id: string, options: LoadOptions = {}): Promise<LoadedChunk<Chunk>> {
     const { inventory, session, state } = await this.#load('loadChunk', options, (more) =>
       this.#openChunk(id, more),
@@ -214,6 +222,8 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
   /**
    * Saves all players, stops the node and closes the database's connections. A disposable server departs. A framework that handles
    * signals awaits this in its shutdown hook. The call is idempotent, and does not end the process.
+   * It saves the players and then the chunks within ten seconds. If thousands of chunks are loaded, call `node.stop({
+   * saveTimeoutMs })` first.
    */
   stop(): Promise<StopReport> {
     const savesEndMs = this.#access.environment.clock.monotonicMs() + LAST_SAVES_MS

@@ -33,9 +33,17 @@ export interface NodeSettings extends Partial<Omit<MeshNodeOptions, 'logger'>> {
 export interface ServerOptions<Player = unknown, Chunk = unknown>
   extends GameOptions<Player, Chunk>,
     NodeSettings {
-  /** A `postgres://` or `mariadb://` URL, or a folder that the servers of one machine share. The default is `data/saves`. */
+  /**
+   * A `postgres://` or `mariadb://` URL, or a folder that the servers of one machine share. The default is
+   * `data/saves`.
+   * A value that is plainly a mistyped URL is refused, unless a folder of that name exists. A URL of MariaDB may leave
+   * out the database if the server chooses one.
+   */
   readonly saves?: string | undefined
-  /** The most connections to the database of saves. The default is 4. */
+  /**
+   * The most connections to the database of saves. The default is 4.
+   * On MariaDB and MySQL, `connectionLimit` in the URL sets it too. They are closed after two minutes without a statement.
+   */
   readonly savesConnections?: number | undefined
   /** The `host:port` for `/livez`, `/readyz`, `/metrics` and the dashboard. By default no port is opened. */
   readonly http?: string | undefined

@@ -34,6 +34,9 @@ const ANSWER_MS = 250
  *
  * It resolves once the server has caught up with its mesh, or after ten seconds without it. A server with a copy from an earlier run then
  * plays on that, and a new one refuses reads and logins until it has loaded.
+ *
+ * It then reconciles the saves that a crash has left behind, one at a time and with logins going first, once a peer
+ * and a majority of the voters have confirmed that it is still a member.
  * @throws ServerRetiredError if the server learns of its retirement during this call, and `exit` has returned; ConfigError, and as `MeshNode.start` and `serveAdmin`
  */
 export async function startServer<Player, Chunk = never>(

@@ -3,9 +3,6 @@ import { EXIT_CODE_HELP } from '../../src/cli/exit-codes.js'
 import { createProgram } from '../../src/cli/program.js'
 import { table } from './tables.js'
 
-/** The page describes these once, because nearly every command has them. */
-const COMMON_FLAGS = ['--help', '--json', '--data-dir']
-
 /** Every command that can be run, in the order of `--help`, by the words that call it. */
 export function commandsByName(): Map<string, Command> {
   const nothing = { write: () => true }
@@ -26,27 +23,16 @@ function commandsBelow(parent: Command, words: readonly string[]): [string, Comm
     })
 }
 
-/** One section for each command, with its description, its arguments and its flags. */
-export function commandSections(): string {
-  return [...commandsByName()].map(([name, command]) => sectionOf(name, command)).join('\n')
-}
-
-function sectionOf(name: string, command: Command): string {
-  const help = command.createHelp()
-  const given = command.registeredArguments.map((argument) => {
-    const word = `${argument.name()}${argument.variadic ? '...' : ''}`
-    return [argument.required ? `<${word}>` : `[${word}]`, help.argumentDescription(argument)] as const
+/** One row for each command. Its `--help` has the flags. */
+export function commandTable(): string {
+  const rows = [...commandsByName()].map(([name, command]) => {
+    const given = command.registeredArguments.map((argument) => {
+      const word = `${argument.name()}${argument.variadic ? '...' : ''}`
+      return argument.required ? `<${word}>` : `[${word}]`
+    })
+    return [`\`${[name, ...given].join(' ')}\``, `${asMarkdown(command.description())}.`]
   })
-  const flags = help
-    .visibleOptions(command)
-    .filter(({ long }) => !COMMON_FLAGS.includes(long ?? ''))
-    .map((option) => [option.flags, help.optionDescription(option)] as const)
-  const rows = [...given, ...flags]
-    .filter(([, meaning]) => meaning !== '')
-    .map(([term, meaning]) => [`\`${term}\``, asMarkdown(meaning)])
-  const usage = [name, ...given.map(([term]) => term)].join(' ')
-  const head = `### \`${usage}\`\n\n${asMarkdown(command.description())}.\n`
-  return rows.length === 0 ? head : `${head}\n${table(['argument or flag', 'meaning'], rows)}`
+  return table(['command', 'what it does'], rows)
 }
 
 /** Outside code spans, a page would take a placeholder such as `<server>` for a tag, and a star for emphasis. */

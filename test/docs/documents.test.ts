@@ -10,7 +10,7 @@ import { SYNC_OPTIONS } from '../../src/node/provider/sync-config.js'
 import { matchesIn } from '../matches-in.js'
 import { nonEmpty } from '../non-empty.js'
 import { layerPathOf, ROOT, sourceFiles } from '../project.js'
-import { commandSections, exitCodeTable } from './command-line.js'
+import { commandTable, exitCodeTable } from './command-line.js'
 import { FOLDER_PAGES } from './pages.js'
 import { serverTables } from './server-options.js'
 import { holdTables, table } from './tables.js'
@@ -208,9 +208,21 @@ t.test('what a plugin author must read stays short', async (t) => {
   t.ok(lines <= 25, `the README's example has ${lines} lines`)
 })
 
+t.test('the manual stays short, and tells no history', async (t) => {
+  const pages = DOCUMENTS.filter((name) => name.startsWith('docs/') && !name.startsWith('docs/internals/'))
+  const words = pages.flatMap((page) => read(page).trim().split(/\s+/)).length
+  t.ok(words <= 55_000, `${words} words`)
+  const timeless = pages.filter((page) => page !== 'docs/operations/upgrading.md')
+  t.same(
+    timeless.filter((page) => /\b0\.(?:[1-9]|10)\.0\b/.test(read(page))),
+    [],
+    'only the page on upgrading names an earlier release',
+  )
+})
+
 t.test('the command line is described as it is', async (t) => {
   holdTables(t, 'docs/reference/cli.md', {
-    commands: commandSections(),
+    commands: commandTable(),
     'exit codes': exitCodeTable(),
     keys: table(['key', 'meaning in this file'], differencesOfFile()),
   })
@@ -241,9 +253,14 @@ t.test('the options of a server and a node are described as they are', async (t)
   })
 })
 
+/** What a wrong value does is left to `init --help`, and to the warnings of a node. */
 function optionTable(options: Parameters<typeof describeOptions>[0]): string {
   const rows = describeOptions(options)
     .filter(({ name }) => !isOfSecondBackend(name))
-    .map(({ name, default: otherwise, meaning }) => [`\`${name}\``, otherwise, meaning])
+    .map(({ name, default: otherwise, meaning }) => [
+      `\`${name}\``,
+      otherwise,
+      meaning.replace(/; too (low|high):.*/, ''),
+    ])
   return table(['option', 'default', 'meaning'], rows)
 }

@@ -16,7 +16,7 @@ const DATABASES = ['game', 'rehearsal', 'restored', 'moved', 'staging']
 
 /** The blocks of commands, with this machine's ports and databases in place of those of the page. */
 async function commandsOfPage(): Promise<string[]> {
-  const files = ['docs/guide/production.md', 'docs/operations/moving.md']
+  const files = ['docs/guide/production.md', 'docs/guide/save-stores.md']
   let page = (await Promise.all(files.map((file) => readFile(join(ROOT, file), 'utf8')))).join('')
   for (const address of ['127.0.0.1:9464', ...[1, 2, 3, 4].map((host) => `10.0.0.${host}:7001`)])
     page = page.replaceAll(address, `127.0.0.1:${await freePort()}`)

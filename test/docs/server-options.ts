@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import ts from 'typescript'
 import { SESSION_TUNING, type SessionTuning, tuningOf } from '../../src/server/description.js'
 import { ROOT } from '../project.js'
-import { table } from './tables.js'
+import { summaryOf, table } from './tables.js'
 
 const INTERFACES = ['src/server', 'src/saves'].flatMap((folder) =>
   readdirSync(join(ROOT, folder))
@@ -30,7 +30,7 @@ function membersOf(type: string): ts.TypeElement[] {
 function meaningOf(member: ts.TypeElement): string {
   const comment = ts.getTextOfJSDocComment(ts.getJSDocCommentsAndTags(member).at(-1)?.comment)
   if (!comment) throw new Error(`${member.name!.getText()} has no comment`)
-  return comment.replace(/\s+/g, ' ')
+  return summaryOf(comment)
 }
 
 function tableOf(...types: string[]): string {

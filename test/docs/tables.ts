@@ -25,3 +25,10 @@ export function table(head: string[], rows: string[][]): string {
   const line = (cells: string[]) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |\n`
   return [head, head.map(() => '---'), ...rows].map(line).join('')
 }
+
+/** The first two sentences of a doc comment's first paragraph. An editor shows the rest. */
+export function summaryOf(comment: string): string {
+  const [paragraph] = comment.split(/\n\s*\n/)
+  const sentences = paragraph!.replace(/\s+/g, ' ').split(/(?<=\.) (?=[A-Z`])/)
+  return sentences.slice(0, 2).join(' ')
+}

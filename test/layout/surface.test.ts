@@ -17,6 +17,7 @@ import * as server from '../../src/server.js'
 import * as sqlite from '../../src/sqlite.js'
 import * as testing from '../../src/testing.js'
 import { VERSION } from '../../src/version.js'
+import { summaryOf } from '../docs/tables.js'
 import { nonEmpty } from '../non-empty.js'
 import { ROOT } from '../project.js'
 import { parse, visit } from './source.js'
@@ -75,7 +76,7 @@ function errorFacts(path: string): ErrorFact[] {
       code: code && ts.isStringLiteral(code) ? code.text : (above?.code ?? ''),
       retryable: flag('retryable'),
       indeterminate: flag('indeterminate'),
-      meaning: ts.getTextOfJSDocComment(documentation?.comment)?.replace(/\s+/g, ' ') ?? '',
+      meaning: summaryOf(ts.getTextOfJSDocComment(documentation?.comment) ?? ''),
     })
   })
   return [...facts.values()]
@@ -219,7 +220,7 @@ t.test('the version is that of the package', async (t) => {
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
   t.equal(VERSION, version)
   const ofMaven = VERSION.replace(/^\d+/, (major) => String(Number(major) + 1))
-  for (const file of ['integrations/java/pom.xml', 'integrations/minestom/pom.xml', 'docs/guide/jar.md']) {
+  for (const file of ['integrations/java/pom.xml', 'integrations/minestom/pom.xml', 'docs/guide/java.md']) {
     const text = readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8')
     const named = [...text.matchAll(/silo-mesh-client(?::|<[\s\S]*?<version>)([\d.]+)/g)].map(
       ([, found]) => found,

@@ -69,7 +69,7 @@ for (const end of ['oldest', 'newest'] as const)
       name,
       version: TESTED_DRIVERS[name][end],
     }))
-    const manual = readFileSync(join(ROOT, 'docs/reference/platforms.md'), 'utf8')
+    const manual = readFileSync(join(ROOT, 'docs/operations/deploying.md'), 'utf8')
     for (const { name, version } of all)
       t.match(
         manual.split('\n').find((line) => line.startsWith(`| \`${name}\``)),

@@ -116,7 +116,7 @@ async function play(
 
 const packedIn = await temporaryDirectory(t)
 const archive = join(packedIn, pack(packedIn).filename)
-const manual = readFileSync(join(ROOT, 'docs/reference/platforms.md'), 'utf8')
+const manual = readFileSync(join(ROOT, 'docs/operations/deploying.md'), 'utf8')
 
 for (const runtime of RUNTIMES) {
   const title = `${runtime.name} ${runtime.version}`

@@ -30,6 +30,8 @@ const PREFIX = /^[\w-]{1,32}$/
 /**
  * Stores a mesh's cells and strong keys in NATS JetStream. It needs NATS 2.9 or newer, and the packages
  * `@nats-io/transport-node` and `@nats-io/jetstream`. docs/guide/backends.md describes its durability and security.
+ * One game server can store 16,384 pieces for the shared storages and as many for each world, which is several million
+ * entries. Beyond that its writes fail, and its log says why.
  */
 export class NatsBackend implements Backend {
   /** The backend's name in logs and status. */

@@ -12,11 +12,16 @@ export interface RedisBackendOptions {
   /**
    * `redis://user@host:port/db`, or `rediss://` for TLS. For a cluster one URL is enough, but several tolerate an
    * outage. Default: redis://127.0.0.1:6379.
+   * It may have the parameters `db` and `family`.
    */
   readonly url?: string | readonly string[]
   /** The password. Default: the one in the URL, if any. */
   readonly password?: string
-  /** Options of ioredis, such as `tls` or `sentinels`. They take precedence over the URL, but cannot turn off its TLS. */
+  /**
+   * Options of ioredis, such as `tls` or `sentinels`. They take precedence over the URL, but cannot turn off its TLS.
+   * With Sentinel, TLS applies to the sentinels and the master. Once `enableTLSForSentinelMode` sets it for the
+   * master, only `sentinelTLS` applies to the sentinels.
+   */
   readonly options?: RedisClientOptions
   /** The prefix of all keys. Default 'silo'. */
   readonly prefix?: string
@@ -27,6 +32,10 @@ const DEFAULT_URL = 'redis://127.0.0.1:6379'
 /**
  * Stores a mesh's cells, strong keys and messages in Redis, which may be a single server, a Sentinel deployment or a
  * cluster. It needs the package `ioredis`. docs/guide/backends.md describes its durability and security.
+ * A hosted service must offer scripts, pub/sub and `INFO`, but neither `CONFIG` nor `INFO` within scripts. With
+ * `+config|get` the status can tell whether `appendfsync` is `always`, but that user can also read the passwords. The
+ * `volatile-*` policies evict only messages, which servers resend. Redis 6.2 ignores `min-replicas-to-write` for these
+ * scripts.
  */
 export class RedisBackend implements Backend {
   /** The backend's name in logs and status. */

@@ -777,6 +777,7 @@ export class CheckpointUnknownError extends SiloMeshError {
 
 /**
  * Some of the operations since the checkpoint are no longer retained, so they cannot be undone. Nothing has changed.
+ * A later save was committed, too many changes have followed the mark, or the server has run for seven days since.
  */
 export class CheckpointTooOldError extends SiloMeshError {
   readonly code = 'CHECKPOINT_TOO_OLD'
@@ -789,7 +790,10 @@ export class ScopeClosedError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** The stored save cannot be parsed, or its mark is missing, altered or of another scope. Nothing has changed. */
+/**
+ * The stored save cannot be parsed, or its mark is missing, altered or of another scope. Nothing has changed.
+ * It is also thrown if the store has no save although this server has unsaved moves of that scope.
+ */
 export class SaveDamagedError extends SiloMeshError {
   readonly code = 'SAVE_DAMAGED'
   readonly retryable = false
@@ -866,13 +870,14 @@ export class SaveOverdueError extends SiloMeshError {
 /**
  * Why `together()` has refused. The first three pass by themselves.
  *
- * - 'unsaved': earlier changes of a session are not stored yet, as in an outage of the store.
+ * - 'unsaved': earlier changes of a session are not stored yet, as in an outage of the store, or a deal has waited for two seconds.
  * - 'backup': a backup holds all moves.
  * - 'full': the sessions are tied to so many others that those have to be stored first.
  * - 'ended': a session has ended, or is logging out.
  * - 'unsaveable': a state has a value that cannot be saved.
- * - 'too-large': the named saves alone exceed what can be stored together.
- * - 'stores': their stores cannot commit together.
+ * - 'too-large': the named saves alone exceed 1,000 saves, 12 MiB or, in MariaDB and MySQL, three quarters of `max_allowed_packet`.
+ *   To repair such a chunk, move its items into a storage through its own session.
+ * - 'stores': their stores cannot commit together. Those of one pool can, and so can folders side by side, unless `write` is wrapped.
  */
 export type TogetherRefusal = 'unsaved' | 'backup' | 'full' | 'ended' | 'unsaveable' | 'too-large' | 'stores'
 
@@ -894,14 +899,18 @@ export class TogetherRefusedError extends SiloMeshError {
 /**
  * The session has ended without its last save, because one of its deals has gone wrong or could not be stored. Load it
  * again, and refund nothing: the stored saves have both sides of each deal or neither.
+ * A group takes in whoever deals with a member until its oldest deal has waited for two seconds, so around a busy
+ * chest dozens of players can wait for one locked row, and end together.
  */
 export class SaveGroupEndedError extends SiloMeshError {
   readonly code = 'SAVE_GROUP_ENDED'
   readonly retryable = false
   /**
    * - 'partner-ended': one of the sessions has ended, as when another server takes its save over.
-   * - 'unsaveable': one of the states could not be saved, and the game has not repaired it in time.
-   * - 'rejected': the store was available, and has rejected the saves for `callbackTimeoutMs`.
+   * - 'unsaveable': one of the states could not be saved, and the game has not repaired it within ten seconds of `onSaveFailed`, at a
+   *   logout before that callback has returned, or within two seconds without the callback. A `run()` that outlasts `timeoutMs` gets ten seconds too.
+   * - 'rejected': the store was available, and has rejected the saves for `callbackTimeoutMs`, or their size or content for two seconds, or has
+   *   lost one of them. Timeouts of locks and statements, a read-only database and its full disk count as an outage instead.
    * - 'failed-deal': a callback has thrown after it changed a state, or has taken a count below zero.
    */
   readonly reason: 'partner-ended' | 'unsaveable' | 'rejected' | 'failed-deal'
@@ -1017,7 +1026,13 @@ export class SaveOwnerRetiredError extends SiloMeshError {
   }
 }
 
-/** The save is an outdated copy, or may be newer than the backup from which the mesh was restored, or it was left open and its server no longer knows what followed it. It can only be accepted as it is. */
+/**
+ * The save is an outdated copy, or may be newer than the backup from which the mesh was restored, or it was left open
+ * and its server no longer knows what followed it. It can only be accepted as it is.
+ * Only the servers that wrote or replaced it notice a copy from the latest session, one without a number, or one whose
+ * later sessions had `onlyMeshStore: false`. An outdated copy of an open save is noticed by its server, so after a
+ * take-over this error ends the session once that server is back.
+ */
 export class SaveUnverifiableError extends SiloMeshError {
   readonly code = 'SAVE_UNVERIFIABLE'
   readonly retryable = false

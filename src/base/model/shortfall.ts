@@ -27,7 +27,11 @@ export interface LockedItems {
   readonly message: string
 }
 
-/** Why a take, or a session's insertion, moved fewer items than it was asked for. */
+/**
+ * Why a take, or a session's insertion, moved fewer items than it was asked for.
+ * Its message counts money in the smallest unit. A session's take with a limit of `Infinity` always has one, and a
+ * call that repeats an operation id has none.
+ */
 export interface Shortfall {
   /**
    * - 'storage-lacks': the storage has no more, as far as this server has seen.

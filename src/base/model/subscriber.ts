@@ -29,6 +29,8 @@ export interface EventStreamOptions extends EventFilter {
 /**
  * Receives the events that match its filter. If it falls too far behind, queued events are dropped; it then gets an
  * error, and STORAGE_SYNC_FULL before the next event.
+ * That happens at 10,000 waiting events. Without a `name`, it gets no published event from before its server's start,
+ * with a tolerance of two seconds.
  */
 export interface SyncSubscriber extends EventFilter {
   /**
@@ -38,6 +40,11 @@ export interface SyncSubscriber extends EventFilter {
    *
    * Published events are replayed for as long as they are retained (`retentionMs`). If other events were missed,
    * STORAGE_SYNC_FULL comes first. A name that is unused for a week is forgotten.
+   *
+   * It also comes after a crash for the events of anchors, transfers and storages, after any server was away for
+   * longer than `retentionMs` other than by a clean stop, at every start of an occasional server, and after the filter
+   * has changed. A server with a new data directory, or a new process without one, receives all retained events again,
+   * so `SeenEvents` then needs a limit for a whole `retentionMs`.
    */
   readonly name?: string
   /**

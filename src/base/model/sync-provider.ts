@@ -70,6 +70,9 @@ export interface SyncProvider {
    * another level, whatever `defaultConsistency` says, and a counter that only grows then returns no value twice. A
    * weaker level works in a split too, but while anybody adds at one, two calls may return the same value. Every level
    * counts what was added at the others. Counters are never deleted.
+   *
+   * A backend that loses its data while no server has a copy loses them too, so give Redis `appendonly`, or the
+   * servers a `dataDir`.
    * @throws InvalidArgumentError for a bad key, a delta that is not an integer, or a value beyond 2^511. NoQuorumError:
    * nothing was added. OutcomeUnknownError: it may have been.
    */

@@ -63,7 +63,19 @@ never overwrites any. Give one --saves for each that the backup was made with, i
 role that the games use, which will own the tables. The restored mesh refuses all other saves from before the restore,
 until you run "silo-mesh saves accept --before-restore".
 
-  silo-mesh backup restore /backups/monday --whole-mesh --saves postgres://game@db.internal/game_restored`
+  silo-mesh backup restore /backups/monday --whole-mesh --saves postgres://game@db.internal/game_restored
+
+Without --saves, as after a --saves-command or with --keep, the command prints how to load each place by hand. Such a
+copy keeps the identity of the former store, so make sure that no server uses that one before you accept the saves. To
+choose the recovering server yourself, restore its backup alone with --whole-mesh, add --keep for each server that
+comes back, and restore those without --whole-mesh.
+
+Grants to other roles are not restored, and neither are PostgreSQL's tablespaces, security labels, publications and
+subscriptions, nor its event triggers without a superuser. A rehearsal shows whether an administrator has to create an
+extension or a role, run the restore, or set log_bin_trust_function_creators.
+
+If the command is killed, empty all places and the data directory yourself. Never remove only its file
+restore-unfinished.`
 
 export function addBackup(
   program: Command,

@@ -10,7 +10,10 @@ const DEFAULT_PORT = 49_737
 const HELP = `
 Servers that run with --swarm find each other through these nodes. No items, keys or secrets pass them, and they keep
 nothing on disk: links that are open live on without them. Run the command on two or three machines for redundancy, each
-with --dht <host:port> of the others; the servers take several --dht, too. UDP ports <port> to <port + ${DHT_NODES - 1}> must be open.`
+with --dht <host:port> of the others; the servers take several --dht, too. UDP ports <port> to <port + ${DHT_NODES - 1}> must be open.
+
+The command runs four nodes, since hole punching needs at least three. One address is not enough behind a router
+without NAT loopback. Servers announce themselves again within two minutes of the DHT's return.`
 
 interface DhtOptions {
   readonly host: string

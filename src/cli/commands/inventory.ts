@@ -7,11 +7,19 @@ import { addClientOptions, addTimeout } from './common.js'
 const IMPORTING = `
 The file is CSV or JSON lines with the columns storage, item, quantity and optionally world. Its quantities are added
 to what the storages hold. Nothing is imported unless every line is good. The mesh remembers an import for a year, so
-repeating the command after an interruption, or by mistake, adds only what is missing.`
+repeating the command after an interruption, or by mistake, adds only what is missing.
+
+A file may have 256 MiB, and its rows may be in any order. Each batch of 256 rows is written atomically. The command
+first takes a lock, and catches up with all servers, one of which may know of an earlier attempt. If two servers
+import the same batch all the same, \`silo-mesh duplicate list\` shows it, and --dry-run lists the surplus. Every row
+becomes a line of the ledger, with the actor import:<id>, so a large import can push older lines out.`
 
 const EXPORTING = `
 Writes the columns storage, item, quantity and world, which \`storage import\` reads. The server keeps running, so an
-item that moves meanwhile may be missed or listed twice. --json is short for --format jsonl.`
+item that moves meanwhile may be missed or listed twice. --json is short for --format jsonl.
+
+In CSV, names that a spreadsheet would take for a formula, a number or a date get a leading apostrophe, and so do
+quantities of twelve or more digits. The import removes it again.`
 
 /** The CSV libraries load only when one of these commands runs. */
 export function addInventory(storage: Command, context: CommandContext): void {

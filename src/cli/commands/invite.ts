@@ -39,7 +39,13 @@ const HELP = `
 The token holds public keys of servers and a proof, and not the mesh secret. Making and spending one needs a majority
 of the Raft group. A voter may get a vote there, a non-voter (member) never does, and an observer only reads.
 
-Where servers meet only at a backend, the token holds the mesh secret instead, and has no limits.`
+Where servers meet only at a backend, the token holds the mesh secret instead, and has no limits.
+
+An observer counts towards no consistency level. It learns the mesh's first secret, which allows writing until it is
+replaced, so run \`silo-mesh key rotate\` once before you invite one. A server that joins with an empty directory
+inherits item_namespace, item_scales, tiers_above and run_transfers, which must be equal on all servers. A mesh
+without a majority issues no token, so copy another server's mesh*.key files and config.json then, and correct the
+name, the addresses and the peers.`
 
 const NEXT = `On the other server:
   silo-mesh join - --server <name>     and paste the token. A service takes it from ${TOKEN_VARIABLE}, without the -

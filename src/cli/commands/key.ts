@@ -7,7 +7,11 @@ import { addClientOptions, addTimeout, ask, type CommonOptions, type TimedOption
 
 const ROTATING = `
 No link closes. From then on the former secret lets no new server in. A member that is away gets the new one when it
-returns. Each server keeps it in ${ROTATED_NAME}. If the key of a server was stolen too, use \`silo-mesh members remove <server>\`.`
+returns. Each server keeps it in ${ROTATED_NAME}. If the key of a server was stolen too, use \`silo-mesh members remove <server>\`.
+
+A rotation is refused until the keys of a majority of the voters are known, and a server that joins during one may
+need a new token. A memory-only server without a key file needs a copy of another server's mesh-rotated.key as its
+secret file afterwards.`
 
 export function addKey(program: Command, context: CommandContext): void {
   const key = program.command('key').description('Manage the mesh secret')

@@ -16,7 +16,12 @@ count it. Then it stops. When it is started again, it begins as a new server. It
 the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.
 It first reconciles the saves that were left open earlier, if the game has lent them. It needs --yes, or an answer in a terminal,
 if one with unsaved moves remains, if a game cannot be asked to close its sessions, or if a world would be left to servers without a
-lasting disk. See \`silo-mesh saves --help\`.`
+lasting disk. See \`silo-mesh saves --help\`.
+
+The exit code is 75 if the departure is refused at the start, and 77 if nobody has consented or the server has stopped
+without leaving. A server that has never met the Raft group cannot record its departure, so retire it afterwards. If
+it stops in the middle, it refuses writes until that group says whether it has left. Delete the file \`leaving\` if that
+group is lost.`
 
 const SAVES = `A save that was not closed cleanly is reconciled by the server that wrote it, which undoes its unsaved moves. Once that server has
 left or is retired, those moves stay in the storages, and the next load corrects the save, which can leave a player in debt.

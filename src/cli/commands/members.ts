@@ -19,7 +19,12 @@ retired server that comes back has to be started again. It then begins as a new 
 one that is only cut off goes on spending its items. The mesh loses a world's items
 with its last host, which keeps them in a file if it returns. If a backend still has them, add that world to another server first. That reports a missing majority, so check there
 that the items have arrived. The command needs --yes, or an answer in a terminal, if the server may still run, if a world would lose its last lasting host, or if
-a server of 0.10.0 keeps unsaved moves from being corrected.`
+a server of 0.10.0 keeps unsaved moves from being corrected.
+
+A clean stop, or a port that refuses connections, shows that the server has ended, and a disposable one needs no
+consent. A keeper usually inherits the items, unless provisional withdrawals are open, which only a game can take
+back. An heir that has just been restored, or has returned with only its keys, keeps them out of reach for
+former_grace_ms.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.

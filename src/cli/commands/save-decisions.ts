@@ -16,7 +16,11 @@ interface SaveOptions extends TimedOptions {
 }
 
 const ACCEPTING = `An accepted save that nobody can reconcile loads as it is, on any server. Items that were moved between the time of
-the save and that of the storages may be doubled or lost. A save that can be reconciled still is.`
+the save and that of the storages may be doubled or lost. A save that can be reconciled still is.
+
+With --restored-store, a player whom the restored store lacks begins anew. One who is online keeps the live inventory
+if the copy is from the present login, and otherwise goes on from the copy. Run the command again after another
+restore, and for players who stay away for more than a week.`
 
 const RESTORED_STORE = `The storages keep every move since the backup of the saves. What players have put into storages since then is doubled,
 and what they have taken out is lost. Where a ledger is kept, it has those moves.`

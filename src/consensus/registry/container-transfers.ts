@@ -39,7 +39,10 @@ export interface ContainerTransferChanges {
   readonly direction?: 'input' | 'output'
   /** Whether `items` lists what is moved, or what is not. A first list is a whitelist by default, and a later one keeps the kind. */
   readonly filter?: 'whitelist' | 'blacklist'
-  /** Item keys and patterns. By default everything is moved. */
+  /**
+   * Item keys and patterns. By default everything is moved.
+   * An output finds exact items at once, and searches the storage for a pattern at a thousand kinds a second.
+   */
   readonly items?: readonly ItemPattern[]
   /** The most items per second, a whole number from 1 to 1,000,000,000. The default is 64. */
   readonly rate?: number

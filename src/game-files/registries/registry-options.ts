@@ -15,7 +15,14 @@ export interface ExistingTable<Row> {
   rows(): Promise<Iterable<Row & { readonly id: string }>> | Iterable<Row & { readonly id: string }>
 }
 
-/** A row that stays in the game's table although the mesh does not have it. */
+/**
+ * A row that stays in the game's table although the mesh does not have it.
+ * A refused row keeps its block, so an anchor that is registered there stays out of this table, with a warning.
+ * Unregistering it leaves the mesh alone, and if the mesh's entity of that id then takes its place, a further
+ * `unregister` needs `expectedVersion`. An unknown row can lose its position to an anchor of the mesh. The mesh
+ * remembers its last 32,768 deletions, and the row of an earlier one is unknown. A first `adopt` would create it
+ * again, unless the `createdBy` and `createdAtMs` of another row show this mesh.
+ */
 export interface KeptRow {
   /** The row's id. */
   readonly id: string
@@ -30,11 +37,19 @@ export interface KeptRow {
 
 /** Options of the `SyncAware…Registry` classes. */
 export interface RegistryOptions<Row> {
-  /** Takes the table's existing rows into the mesh under their own ids. Pass it at every start. */
+  /**
+   * Takes the table's existing rows into the mesh under their own ids. Pass it at every start.
+   * This needs a majority, and the table is left as it is until then. It also tells the registry where the rows stand,
+   * so pass it if anchors move. The mesh sets `version`, `createdBy`, `createdAtMs`, `updatedBy` and `updatedAtMs`
+   * itself, and a row that has values of its own there is adopted without them. One that has a `createdBy` and no
+   * `version` stays as it is until its entity changes, so an update can still move that name into `metadata`.
+   */
   readonly adopt?: ExistingTable<Row>
   /**
    * Follows only these worlds, and leaves the table's other rows alone. A transfer counts for the worlds of both its anchors, and a
    * shared storage for every world. Default: all worlds.
+   * An entity that moves out is unregistered, and a world that is added later is adopted then. Forget the stored
+   * revision when you add one whose rows the table has kept meanwhile.
    */
   readonly worlds?: readonly string[]
   /**

@@ -83,6 +83,8 @@ export abstract class SyncAwareRegistry<Entity extends { readonly id: string; re
   /**
    * Resolves when the delegate has all that this server knows of at present. After a start, it first waits a few seconds for a
    * majority. Without one it resolves all the same, and rows are adopted and removed later.
+   * A table without rows to adopt then gets what the server's own copy has. The registry brings back no row whose
+   * removal the table has stored, and follows a provider that connects again.
    * @throws NotRunningError after `close`, and while the node is stopped
    */
   caughtUp(): Promise<void> {

@@ -68,6 +68,11 @@ export interface ReconcileOptions {
  * operation, so a crash keeps both or neither. An undo is recorded in the same way. The notes are not
  * replicated, since only the server that made the operations undoes them. The ledger could not replace them,
  * because it is written after the journal and may lack the last operations before a crash.
+ *
+ * Use either sessions or checkpoints for a scope. A player who is saved separately from the world needs a separate
+ * scope, and a mark is valid only on the server that made it. A server without a `dataDir` forgets its marks when it
+ * stops. One that finds that it was restored, or that a copy of it has run, discards the marks of its earlier runs,
+ * and until `silo-mesh reclaim` it reports their deposits as 'items-gone'.
  */
 export class Checkpoints {
   readonly #parts: CheckpointParts
@@ -133,6 +138,10 @@ export class Checkpoints {
    * which the game corrects the loaded state.
    *
    * The promise resolves when the reversals are durable.
+   *
+   * A batch is undone whole or not at all, and no quantity falls below zero. A withdrawal after the mark that has been
+   * compensated is acknowledged. Acknowledge any other compensation afterwards, in the turn in which the items leave
+   * the live state.
    * @throws InvalidArgumentError, CheckpointForeignError, CheckpointUnknownError, CheckpointTooOldError,
    * ConflictError as `begin`. Nothing has changed.
    * @throws NotRunningError, DiskFullError, JournalFailedError, OverloadedError. Call it again with the same save.

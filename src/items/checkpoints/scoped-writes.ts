@@ -18,6 +18,8 @@ export interface ScopeOption {
    * inventory. If a crash takes the game back to an earlier save, the operation is undone. With `node.saves`, pass
    * `session.scope`; the operation is refused with ScopeClosedError once that session has ended. With
    * `node.checkpoints`, an operation may name several scopes and is then undone or kept as a whole.
+   *
+   * It may name up to eight, and is not undone if the save of any of them may already contain it.
    */
   readonly scope?: CheckpointScope | readonly CheckpointScope[]
 }

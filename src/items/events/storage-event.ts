@@ -4,7 +4,11 @@ import { serverOfReplica } from '../../base/model/identity.js'
 import { nameBasedUuid } from '../../base/util/uuid.js'
 import type { StorageChange } from './core/storage-changes.js'
 
-/** The content of a STORAGE_DEPOSIT or STORAGE_WITHDRAW event. The event's `entityId` is the storage id. */
+/**
+ * The content of a STORAGE_DEPOSIT or STORAGE_WITHDRAW event. The event's `entityId` is the storage id.
+ * Such events are ordered among themselves, but not relative to published ones. A server that catches up may get a
+ * whole day's deposits as one, and a rename as a withdrawal and an equal deposit.
+ */
 export interface StorageEventContent {
   /** Key of the item, under its present id. */
   readonly item: string

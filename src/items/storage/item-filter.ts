@@ -20,6 +20,8 @@ export interface ItemFilter {
   /**
    * What a player types into a search box: a substring of the item's id or custom name, in any case. A space matches
    * an underscore. The default namespace is searched only when the text contains a colon.
+   * The name is read from `custom_name`, `item_name`, `display.Name`, a book's title or `description`, without its
+   * formatting. The first search in a storage parses its named items, and later ones use a cache.
    */
   readonly search?: string
   /**

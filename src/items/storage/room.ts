@@ -8,7 +8,10 @@ import type { ItemEntries } from '../withdrawals/core/item-entries.js'
 export interface StorageTotals {
   /** How many items it holds, of all kinds together. */
   readonly items: bigint
-  /** How many kinds of items it holds. */
+  /**
+   * How many kinds of items it holds.
+   * An item can count twice while its id is being renamed.
+   */
   readonly kinds: number
   /** Its limits, or undefined when it has none. */
   readonly capacity: StorageCapacity | undefined
@@ -19,7 +22,11 @@ export interface StorageTotals {
     /** How many more kinds fit, or undefined without such a limit. */
     readonly kinds: number | undefined
   }
-  /** How far the content exceeds the capacity: after a split, an unconditional deposit, or a lowered limit. */
+  /**
+   * How far the content exceeds the capacity: after a split, an unconditional deposit, or a lowered limit.
+   * Two sides of a split that withdraw the same items provisionally can both refill that space, and the compensated
+   * withdrawal then adds to this.
+   */
   readonly excess: {
     /** Items beyond `capacity.items`, or 0. */
     readonly items: bigint

@@ -57,6 +57,12 @@ export interface MachineOption {
   /**
    * Names the machine that takes the items, such as `furnace:12,64,-3`. It then gets an even share of a
    * scarce item, after all players. Each machine of a server needs a name of its own, which it keeps from call to call.
+   * Names that a machine uses in turn count as separate machines. If its server has no rights, as at its first pulse
+   * or after ten minutes, only `take` and transfers can wait for them. A transaction may abort for lack of an
+   * ingredient, and keeps its share of the others meanwhile, up to 256 items or half a minute of the whole production.
+   * A session has only `take`, so an assembler in a chunk takes each ingredient into its own slots under one name. A
+   * satisfied machine keeps up to eight seconds of its use in the storage, so a game that stops its producers at some
+   * quantity needs a larger one.
    */
   readonly machine?: string | undefined
 }

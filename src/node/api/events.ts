@@ -31,6 +31,7 @@ export class Events {
   /**
    * Publishes an event to all servers, or to those that host its world, and retains it for `retentionMs`. This
    * server delivers it immediately; it is sent to the others once it is durable here.
+   * A crash just then therefore keeps it from all others.
    * @throws InvalidArgumentError, WorldNotHostedError, and as `Storage.deposit` when the node refuses writes
    */
   publish(event: EventDraft): Publication {

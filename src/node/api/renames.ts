@@ -31,6 +31,12 @@ export class Renames {
    * Renames an item in all storages, whatever its data: `grass` becomes `short_grass`. From then on both ids mean the same
    * item, and quantities and rights under them add up. Each server moves what it holds to the new id, in the background.
    * The same call again changes nothing.
+   *
+   * If only a server that is away has items under the new id, they are merged even without `merge`. Transfers and
+   * filters that name the old id go on matching. The audit, anchor metadata and the contents of boxes keep the id that
+   * was stored. A retry with an `operationId` must use the id of its first attempt, and `itemScales` must name the id
+   * that the program uses. An item is not renamed if its key would exceed 1,024 characters, and can have up to 32
+   * former ids.
    * @throws ConflictError without `merge`, when this server sees items with the new id, or an earlier rename concerns one
    * of the ids; InvalidArgumentError; NotLoadedError without `merge`
    */
@@ -59,6 +65,9 @@ export class Renames {
   /**
    * Ends a rename, which makes the former id a separate item again. Anything that a server outside the mesh still
    * holds under that id will reappear under it. Transfers whose filters rely on the former id get the new one first.
+   * A pattern that matches only the former id is joined by one such as `*minecraft:short_grass`. If a list has no
+   * space for that, the rename stays, and the error names the transfer. The game's own filters need the new id from
+   * then on.
    * @throws ConflictError while items under the former id have yet to be moved, or while a member is unreachable or being retired;
    * NotFoundError, NotLoadedError
    */
@@ -83,6 +92,8 @@ export class Renames {
    * Makes every id of the default namespace that is written entirely in upper case, like Bukkit's `DIAMOND_SWORD`, mean
    * its lower-case form on all servers. It works like a rename of each such id, so items that are already stored under
    * both spellings add up and cannot be separated again. Ids in mixed case are not affected. The call is idempotent.
+   *
+   * Neither are those that are part of an explicit rename.
    */
   async mergeUpperCase(options: StrongOptions = {}): Promise<void> {
     requireKnownOptions('renames.mergeUpperCase', options, OPTIONS)

@@ -70,6 +70,11 @@ export class StrongHome {
    * Moves the strong keys of the whole mesh to 'mesh', or to the backend with that name. Resolves when the new home answers.
    * Strong operations wait for a few seconds, locks stay with their holders, and items never wait. When this server crashes, its
    * next start completes the move. Does nothing when the keys are there already.
+   *
+   * Versions are preserved, and fencing tokens keep growing. A server that was off follows when it starts with both
+   * places in its settings. If it reaches only a restored copy of the former backend, the strong keys that it writes
+   * there are lost. One that lacks the new place goes on moving items, and its strong operations fail with
+   * HomeMovingError.
    * @throws InvalidArgumentError for a place that this server lacks. ConflictError when a server cannot reach the place, or
    *   another move is under way. NoQuorumError when the present home does not answer. OutcomeUnknownError and AbortedError
    *   when the wait ends: see `view`. NotRunningError, DiskFullError and JournalFailedError when this server cannot write

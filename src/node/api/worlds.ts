@@ -61,6 +61,8 @@ export class Worlds {
    * hands over its rights and waits until another host has all of its data on disk, which needs a majority of the
    * strong group. The drop is atomic across a crash. A world listed in the option `worlds` comes back at the next
    * start.
+   *
+   * Two hosts that drop a world at once may both keep it.
    * @throws WorldNotHostedError; ConflictError if no other host has all the data or a withdrawal is open;
    * NoQuorumError. After these errors the world is still hosted if it was before.
    */

@@ -52,6 +52,9 @@ export interface MeshNodeOptions {
    * and restores of players need not wait for its return. In exchange, every start loads nothing, lets logins wait and is not
    * ready until a majority of the voters has answered. It needs `role: 'member'` and a `dataDir`, and does not go with `keeper`.
    * Default false.
+   *
+   * Each start takes about `rejoinGraceMs` longer. A change of this option takes effect once a start has reached a
+   * majority, so keep it until then, even after restoring a backup from before the server had it.
    */
   readonly standingReport?: boolean
   /**
@@ -92,11 +95,17 @@ export interface MeshNodeOptions {
   /**
    * Lets storages that nobody uses sleep in `dataDir` instead of memory. Calls on them stay synchronous and exact.
    * Default true.
+   * A storage falls asleep after a minute on a server with much data, unless it has more than 8,192 kinds. `preload`
+   * keeps its read out of the game's tick.
    */
   readonly dormantStorages?: boolean
   /** Where to accept connections; port 0 picks a free one. Default: this server only dials. */
   readonly listen?: ListenAddress
-  /** What others should dial (`ws://host:port`, or `wss://host/path` of a proxy), where it differs from `listen`. */
+  /**
+   * What others should dial (`ws://host:port`, or `wss://host/path` of a proxy), where it differs from `listen`.
+   * A server warns if it has no such address, or if that does not lead back to it. A private certificate authority
+   * needs `NODE_EXTRA_CA_CERTS`. Host names are resolved at every dial.
+   */
   readonly advertise?: string
   /** Addresses to dial first (`ws://host:port` or `wss://host/path`); the node learns further ones from the mesh. */
   readonly peers?: readonly string[]
@@ -207,12 +216,20 @@ export interface MeshNodeOptions {
    * Lets a busy node gather the writes that nobody awaits into beats, each with one write of the journal and one frame for
    * each peer. Such a write, and the save that follows a move, then begin up to 60 ms later. A node is busy from about ten
    * moves of players a second, and never if it is disposable or has no disk. Default true.
+   *
+   * A crash can undo that much more play, and just after another server has frozen a save can also wait for a peer's
+   * beat of 110 ms. A logout, `session.save()` and any call that awaits a write do not wait for a beat. Servers need
+   * not agree on this option.
    */
   readonly beats?: boolean
   /**
    * Makes a player's first take that lacks its rights borrow half of the storage's other kinds too, so that later takes need
-   * not wait. The rest follows if the player empties the storage. A crash of this server then locks more items until it returns.
+   * not wait. The rest follows if the player empties the storage. A crash of this server then puts more items out of reach until it returns.
    * Default true.
+   *
+   * Two waiting takes of different kinds within a second, each of several items, fetch that many of every other kind.
+   * The rights stay until the player leaves, or has moved nothing there for 30 seconds. Nothing is preloaded from a
+   * storage of more than 256 kinds, or if another server besides its keeper holds rights to it.
    */
   readonly preloadOnTake?: boolean
   /**

@@ -474,7 +474,7 @@ export const NODE_OPTIONS = {
     default: true,
     inFile: true,
     meaning:
-      "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then locks more",
+      "whether a player's first take that lacks its rights borrows for the whole storage, of which a crash then puts more out of reach",
   },
   rounds: {
     schema: v.boolean(),

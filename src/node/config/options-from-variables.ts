@@ -18,6 +18,8 @@ const OPTIONS = {
  * Reads the options for `MeshNode.start` from the `SILO_MESH_*` variables, such as `SILO_MESH_SERVER_ID` for `serverId`.
  * They have the same form as for the command line. A variable replaces the whole option in `defaults`, an empty one is
  * ignored, and a misspelt one causes a warning.
+ *
+ * The variables for logging and `SILO_MESH_HTTP` are ignored.
  * @param variables Default: `process.env`.
  * @throws ConfigError that names the variable
  */

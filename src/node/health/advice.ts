@@ -130,7 +130,7 @@ function adviseOffDuty({ servers }: HealthFacts): Advice | undefined {
     topic: 'members',
     message: `without ${names(awaited)}, no backup with saves is consistent, and rollbacks and retirements cannot finish`,
     remedy:
-      'Start every server before such a job, or see "Servers that are often off" in docs/operations/servers.md.',
+      'Start every server before such a job, or see "Servers that are often off" in docs/operations/running.md.',
   }
 }
 

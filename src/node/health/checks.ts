@@ -22,7 +22,7 @@ import { checkHubLoad, checkLedgerCopies } from './large-meshes.js'
 
 const MAX_REMEDIES = 3
 
-/** Where each measurement becomes a finding. docs/operations/monitoring.md lists them. */
+/** Where each measurement becomes a finding. docs/internals/operations.md lists them. */
 export const THRESHOLDS = {
   lagMs: 10_000,
   /** Beyond this the mesh overrules the server's clock, and merged ledgers are visibly out of order. */
@@ -103,7 +103,7 @@ export const CHECKS = {
       else if (fault === 'damaged')
         yield failure(
           `some storages cannot be read on this server, because ${file} is damaged`,
-          'Let the peers catch up, and see STORAGE_DAMAGED in docs/operations/troubleshooting.md. Keep your older backups.',
+          'Let the peers catch up, and see STORAGE_DAMAGED in docs/operations/monitoring.md. Keep your older backups.',
         )
       else
         yield warning(

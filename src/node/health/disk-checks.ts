@@ -1,4 +1,4 @@
-/** Reports the judgement of `DiskHealth`. docs/operations/disks.md says what a sick disk means for players. */
+/** Reports the judgement of `DiskHealth`. docs/operations/monitoring.md says what a sick disk means for players. */
 import { DISK_LIMITS, type DiskCondition } from '../../durable/health/disk-health.js'
 import type { DiskWatch } from '../../durable/health/disk-watch.js'
 import type { Problem } from './checks.js'

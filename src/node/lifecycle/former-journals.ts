@@ -110,7 +110,7 @@ export class FormerJournals {
       for (const name of unannounced)
         logger.warn(
           { file: `${directory}/${name}` },
-          'this server has finished a file about the time before its retirement, which docs/operations/troubleshooting.md explains',
+          'this server has finished a file about the time before its retirement, which docs/operations/running.md explains',
         )
     }
     const preserved = await preservedFiles(disk, directory, replica)

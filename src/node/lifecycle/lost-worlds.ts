@@ -26,13 +26,13 @@ export const WORLD_FILES = {
   lost: {
     finding: 'this server was retired with the only copy of some worlds, and has kept their items',
     remedy:
-      'Unless the items have been replaced since, host those worlds and run `silo-mesh storage import <file>`, first with --dry-run. Then delete the file. docs/operations/troubleshooting.md says which items an import can double.',
+      'Unless the items have been replaced since, host those worlds and run `silo-mesh storage import <file>`, first with --dry-run. Then delete the file. docs/operations/running.md says which items an import can double.',
   },
   uncertain: {
     finding:
       'this server cannot tell whether the mesh still has some worlds that it hosted before its retirement, and has kept their items',
     remedy:
-      'Do not import the file as it is, because that doubles whatever the mesh still has. Compare it with the storages on a server that hosts those worlds, and import only the lines of a world that has begun anew. Then delete the file. See docs/operations/troubleshooting.md.',
+      'Do not import the file as it is, because that doubles whatever the mesh still has. Compare it with the storages on a server that hosts those worlds, and import only the lines of a world that has begun anew. Then delete the file. See docs/operations/running.md.',
   },
 } as const
 

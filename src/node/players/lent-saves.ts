@@ -12,7 +12,12 @@ export interface SavedStack extends ContainerStack<Amount> {
   readonly by?: string | undefined
 }
 
-/** What a game lends to the operator's commands and to `node.players`, which cannot reach its saves otherwise. */
+/**
+ * What a game lends to the operator's commands and to `node.players`, which cannot reach its saves otherwise.
+ * Without it, the node reconciles after a restart only the saves of tables and folders that a login has used since, up
+ * to 16 for players and 16 for chunks, and only if that login spread `stores.of(id)` with the id of its scope and no
+ * wrapper. The unsaved insertions of any other player stay out of reach until the next login.
+ */
 export interface LentSaves {
   /**
    * Opens the save of a player or world that is offline, on a state that is not part of the running game. Spread `options`

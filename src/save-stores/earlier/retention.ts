@@ -10,7 +10,11 @@ export interface KeepEarlierOptions {
   readonly everyMs?: number | undefined
   /** How long a copy is kept, in milliseconds. The default is a week, like that of the ledger. */
   readonly forMs?: number | undefined
-  /** How many copies of one save are kept, from 2 to 1,000. The default is 50. Beyond that they are thinned by age. */
+  /**
+   * How many copies of one save are kept, from 2 to 1,000. The default is 50. Beyond that they are thinned by age.
+   * By default they are then at most 30 minutes apart in the last hour, 6 hours in the last day, and 12 hours in the
+   * last week. Copies that a restore keeps or the game asks for get up to half of the places.
+   */
   readonly most?: number | undefined
 }
 

@@ -124,7 +124,7 @@ function refusalOfFormer(
     message: `\`from\` names ${place}, which belongs to ${describeMesh(mesh, known.clusterId)}, so its saves come without their vaults and other storages`,
     remedy: known.isRehearsal
       ? REMEDY_OF_REHEARSAL
-      : `To keep the storages, let that mesh grow instead of founding a new one (docs/operations/moving.md). To take only the saves, stop that mesh for good, and run \`silo-mesh saves use-store ${identity} --as-former\`.`,
+      : `To keep the storages, let that mesh grow instead of founding a new one (docs/guide/save-stores.md). To take only the saves, stop that mesh for good, and run \`silo-mesh saves use-store ${identity} --as-former\`.`,
   }
 }
 
@@ -185,7 +185,7 @@ function refusalOfForeign(
     message: `this server loads no ${what} from ${place}, because ${reason}`,
     remedy: known.isRehearsal
       ? REMEDY_OF_REHEARSAL
-      : `Correct where it keeps its saves. If each server is to have ${what} of its own, as among friends who host at home, give all of them \`session: { onlyMeshStore: false }\`, and ids that name their server (docs/guide/friends.md). ` +
+      : `Correct where it keeps its saves. If each server is to have ${what} of its own, as among friends who host at home, give all of them \`session: { onlyMeshStore: false }\`, and ids that name their server (docs/operations/running.md). ` +
         `To move the whole mesh to this store, which locks out every server that uses another, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${identity} --for ${what}\`.`,
   }
 }

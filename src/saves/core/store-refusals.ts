@@ -24,13 +24,13 @@ export interface StoreMemory {
 }
 
 export const REMEDY_OF_UNREACHED_DATABASE =
-  'Start or create the database, which needs no restart of this server. If `saves` or SILO_MESH_SAVES is wrong, correct it and restart; # / ? in a password are written as %23 %2F %3F, and % as %25. If the URL asks for TLS, the database has to offer it. If the certificate is not trusted, name its authority in the URL (docs/guide/database.md).'
+  'Start or create the database, which needs no restart of this server. If `saves` or SILO_MESH_SAVES is wrong, correct it and restart; # / ? in a password are written as %23 %2F %3F, and % as %25. If the URL asks for TLS, the database has to offer it. If the certificate is not trusted, name its authority in the URL (docs/guide/save-stores.md).'
 
 export const REMEDY_OF_REHEARSAL =
   'Point this rehearsal at the saves that were restored for it, and never at those of the live game.'
 
 export const REMEDY_OF_UNIDENTIFIED =
-  'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/database.md).'
+  'Create its table that ends in _silo_store, and grant SELECT, INSERT and DELETE on it. A folder must be writable and allow hard links (docs/guide/save-stores.md).'
 
 /**
  * Returns a warning for a table or folder without an identity. Other stores cannot have one, and only `place`

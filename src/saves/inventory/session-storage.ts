@@ -63,6 +63,9 @@ export interface WaitOptions {
  * and carries the session's scope. A save therefore contains both sides of a move or neither, and after a crash the
  * storage's side of the moves that it lacks is undone. What the game changes synchronously when an awaited move resolves is in
  * every save that has the move, unless the session closes first.
+ *
+ * A move may have to wait while the session takes a snapshot, so await it before `save()`, or before a move that
+ * depends on it.
  */
 export class SessionStorage {
   /** The id of the storage. */
@@ -155,6 +158,7 @@ export class SessionStorage {
   /**
    * Moves everything from the inventory into the storage, at once, as far as the capacity admits it. A stack whose item or amount a storage
    * cannot hold stays where it is. For slots and records of counts, the cost grows only with the number of stacks.
+   * A `Container` of the game's own is counted again for each kind.
    * @throws as `insert`. Some kinds may have moved by then.
    */
   insertAll(): Receipt {
@@ -284,6 +288,9 @@ export class SessionStorage {
    * ```ts
    * await shop.trade([{ item: 'emerald', insert: 5 }, { item: 'diamond', take: 1 }])
    * ```
+   *
+   * A step cannot pass on items that another step brings. After a refusal, slots and counts are exactly as they were,
+   * even a stack above its limit.
    * @throws TradeRefusedError, whose `reason` says what is missing; ScopeClosedError, also if the session ends meanwhile;
    * what the inventory throws; and as `take`. Nothing has moved, except after an OutcomeUnknownError. If the inventory
    * could not be put back as it was, the error's `owed` lists the new debts.

@@ -19,6 +19,7 @@ export interface SlotMapping<Slot> {
   /**
    * Returns a new slot with so many of the item, or undefined if the game has no such item. If only the amount changes,
    * `before` is the slot that it replaces.
+   * Copy fields such as `equipped` from it. They end when the slot is emptied.
    */
   make(
     item: PreparedItem,
@@ -58,6 +59,9 @@ interface FreeSpace {
  * Makes a container of an array of slots, which it changes in place. It has no state of its own, so a description may make one at
  * every call. Items arrive in partial stacks first and then in empty slots, and leave from the first slots that have them. An
  * item does not fit if `read` would not give it back unchanged, so a mapping that ignores an item's data cannot destroy that.
+ *
+ * A move costs time in proportion to the length of the array. It adds at most 100,000 slots to an unlimited list, and
+ * with `accepts` at most 1,024 to any.
  * @throws InvalidArgumentError, and TypeError if `slots` is no array
  */
 export function slotContainer<Slot>(

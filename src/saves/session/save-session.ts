@@ -41,6 +41,8 @@ export class SaveSession implements AsyncDisposable {
   /**
    * The corrections and compensations that the inventory could not take yet, because an item did not fit or was not
    * there. They are part of the save, and the session tries to settle them every second and around each move.
+   * In a save with several containers, it takes from the container of the move first, and then from any other, which
+   * in a chunk may be another player's chest.
    */
   get debts(): SaveDebt[] {
     return this.#driver.inventory.debts()

@@ -40,6 +40,6 @@ async function requireFolder(
     throw new ConfigError(`${problem}. Write ${AS_URL}. If you do mean a folder, create it first`)
   logger.warn(
     {},
-    `${problem}. The saves stay in the local folder of that name. Rename it, or carry them over to a database (docs/operations/moving.md)`,
+    `${problem}. The saves stay in the local folder of that name. Rename it, or carry them over to a database (docs/guide/save-stores.md)`,
   )
 }

@@ -49,7 +49,11 @@ export interface GameHost<Player, Chunk, Shared> {
   readonly shared: Shared
   /** The names of all players. */
   readonly players: readonly string[]
-  /** The game's timer. It runs in virtual time, waits while the server is frozen, and never fires after a crash. */
+  /**
+   * The game's timer. It runs in virtual time, waits while the server is frozen, and never fires after a crash.
+   * A seed lasts about 15 seconds, and a longer sleep never ends. The items are counted around each tick that follows
+   * a sleep, so let one loop tick all chunks of a server.
+   */
   sleep(ms: number): Promise<void>
   /** The game's clock, in place of `Date.now`. It gives the virtual time, in milliseconds since the Unix epoch. */
   now(): number
@@ -57,6 +61,10 @@ export interface GameHost<Player, Chunk, Shared> {
    * Declares items that the game has just made in a player or chunk, or destroyed with negative amounts. Call it in the tick of the
    * change, so that a crash takes back both or neither. With `once`, a second declaration of that key for the save counts for nothing,
    * which exposes a reward that is given twice. Such a reward is exempt from the rule of `worth`, and so is a `gift`, such as loot.
+   *
+   * Do not declare packing and unpacking. The contents of a box count if they stand in its data under a name such as
+   * `container`, and each has an `id` or `item`. Other data is not counted, so a dupe in `wallet{gold:5}` needs a
+   * `check`.
    */
   made(
     owner: Pick<LoggedIn<unknown>, 'state'>,
@@ -151,9 +159,16 @@ export interface GameTest<
   boot?(host: GameHost<Player, Chunk, Shared>): App | Promise<App>
   /** The game's own login. The default is `server.logIn(name, { signal, onEnded: kick })`. */
   logIn?(login: GameLogin<Player, Chunk, App, Shared>): Promise<User>
-  /** What players can do, by name. Actions overlap, and some are double clicks. Throwing anything but a refusal of silo-mesh fails the test. */
+  /**
+   * What players can do, by name. Actions overlap, and some are double clicks. Throwing anything but a refusal of
+   * silo-mesh fails the test.
+   * An action that only leaves work for a tick counts as effective if a few seeds end differently without it.
+   */
   readonly actions: Readonly<Record<string, (turn: GameTurn<Player, Chunk, App, Shared, User>) => unknown>>
-  /** Throws if the outcome of a seed breaks a rule of the game, such as that no goods are stranded. */
+  /**
+   * Throws if the outcome of a seed breaks a rule of the game, such as that no goods are stranded.
+   * Whatever `create` returns after a deletion counts as a rightful kit, so rule out a second import here.
+   */
   check?(outcome: GameOutcome<Shared>): unknown
   /** What the storages hold at first, by their ids. */
   readonly stock?: Readonly<Record<string, GameCounts>>
@@ -167,6 +182,9 @@ export interface GameTest<
   /**
    * What each item is worth, such as `{ coin: 1, sword: 10 }`. An action or a tick then fails if it declares more worth than it uses up, so
    * that no round of buying, crafting and selling makes a profit. Other items are worth nothing.
+   * Choose each worth between the prices at which shops buy and sell the item, and let no product be worth more than
+   * its ingredients. Declare both sides of an exchange in one action or tick, the payment first. A shop whose stock
+   * and till are storages declares nothing, so assert in `check` that it has not become poorer.
    */
   readonly worth?: GameCounts
   /** Fails a seed that ends with items for which a save is in debt. By default a debt balances them. */

@@ -54,7 +54,7 @@ t.test('the manual and the files for deployment advise those periods', async (t)
     t.match(read(`deploy/${unit}@.service`), `TimeoutStopSec=${departure}\n`)
   t.match(read('docs/operations/deploying.md'), `kill_timeout: ${timings.DEPARTURE_GRACE_MS}`)
   t.match(read('docs/operations/deploying.md'), `terminationGracePeriodSeconds: ${departure}\``)
-  t.match(read('docs/operations/servers.md'), `**${stop} s for a stop, and ${departure} s for a departure**`)
+  t.match(read('docs/operations/running.md'), `**${stop} s for a stop, and ${departure} s for a departure**`)
   const page = read('docs/internals/stopping.md')
   t.match(page, `| **${stop} s** | **${departure} s** |`)
   t.strictSame(

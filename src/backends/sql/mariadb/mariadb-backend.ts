@@ -5,7 +5,12 @@ import { checkPrefix } from '../settings.js'
 
 /** Options of a `MariaBackend`. */
 export interface MariaBackendOptions {
-  /** `mariadb://user@host:port/database`. Default: mariadb://root@127.0.0.1:3306/silo. */
+  /**
+   * `mariadb://user@host:port/database`. Default: mariadb://root@127.0.0.1:3306/silo.
+   * Unlike saves, a backend also verifies the certificate and its name with `ssl-mode=REQUIRED`, `PREFERRED`,
+   * `useSSL=true` and `ssl={…}`. It obeys a waiver beside `ssl=true`, such as `trustServerCertificate=true`, though
+   * never beside a mode such as `verify-full`.
+   */
   readonly url?: string
   /** The password, which overrides the one in the URL. */
   readonly password?: string

@@ -21,6 +21,7 @@ export interface SqliteBackendOptions {
 /**
  * Keeps the cells, the strong keys and the messages of a mesh in one file, for servers of one machine. It needs the package `kysely`,
  * and on Node.js 20 `better-sqlite3`. Each session has a thread, so a commit never delays a tick.
+ * A server warns of SQLite before 3.51.3, whose WAL-reset bug can damage a file that several processes write.
  */
 export class SqliteBackend implements Backend {
   /** The backend's name in logs and status. */

@@ -13,6 +13,8 @@ import { partsOfStack } from './saved-stack.js'
  * The NBT types of the numbers in plain JSON. The name of a type applies to all numbers below that point, and an
  * object gives the types of its fields. A list passes its type on to its elements, except that `'byteArray'`,
  * `'intArray'` and `'longArray'` make the list itself an array.
+ *
+ * Under 'long', a list of two integers is the high and low half of one number.
  */
 export type ItemTypes = ItemNumberType | 'byteArray' | 'intArray' | 'longArray' | ItemTypesByName
 

@@ -16,7 +16,7 @@ import { withUnwrappedLists, withWrappedLists } from './mixed-lists.js'
  *     minecraft:diamond
  *     minecraft:diamond_sword{damage:5,unbreakable:{}}
  *
- * docs/reference/item-formats.md lists the spellings that lead to that text.
+ * docs/guide/items.md lists the spellings that lead to that text.
  */
 export interface ItemKey {
   /** The id, as `namespace:name`. An id without a namespace gets the default namespace of the mesh. */
@@ -59,6 +59,10 @@ export type DefinitionLookup = (key: string) => string | undefined
  * Returns the key of an item given in any notation. The key is what other servers, the journal and `Storage.items()`
  * show: the canonical text or, if that is long, the id and a hash of the data. An id that is already canonical is
  * returned without parsing. `namespace` applies to ids that have none, and defaults to 'minecraft'.
+ *
+ * It refuses a canonical text above 256 KiB, an input above 524,288 characters, more than 512 levels of nesting, a
+ * name that occurs twice in a compound, a number that does not fit its type, a lone surrogate, and an unquoted `007`,
+ * `NaN` or `null`. Pass an nbtify value through its `stringify`.
  * @throws InvalidArgumentError that names the cause and the position
  */
 export function canonicalItemKey(input: string | ItemKey, namespace = DEFAULT_NAMESPACE): string {

@@ -13,7 +13,9 @@ import {
 } from '../../../../src/index.js'
 import { ROOT } from '../../../project.js'
 
-const PAGE = readFileSync(join(ROOT, 'docs/reference/item-formats.md'), 'utf8')
+const PAGES = ['docs/internals/item-formats.md', 'docs/guide/items.md'].map((page) =>
+  readFileSync(join(ROOT, page), 'utf8'),
+)
 const READERS: Record<string, (example: string) => string | ItemKey> = {
   text: (example) => example,
   itemFromNbt: (example) => itemFromNbt(JSON.parse(example)),
@@ -22,9 +24,9 @@ const READERS: Record<string, (example: string) => string | ItemKey> = {
 }
 
 function rowsUnder(heading: string): { form: string; read: () => string; expected: string }[] {
-  const section = PAGE.split('\n## ').find((each) => each.startsWith(heading))!
-  const rows = section.split('\n').filter((line) => line.startsWith('| '))
-  return rows.slice(2).map((row) => {
+  const sections = PAGES.flatMap((page) => page.split('\n## ')).filter((each) => each.startsWith(heading))
+  const rows = sections.flatMap((section) => section.match(/^\| .*/gm)!.slice(2))
+  return rows.map((row) => {
     const [form, reader, example, expected] = row.slice(2, -2).replaceAll('`', '').split(' | ')
     return { form: form!, read: () => canonicalItemKey(READERS[reader!]!(example!)), expected: expected! }
   })

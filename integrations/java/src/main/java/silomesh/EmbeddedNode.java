@@ -29,6 +29,10 @@ import java.util.concurrent.Executor;
  * <p>The node is restarted if it dies, while the clients' calls wait for it. It ignores the signals with which a hosting
  * panel stops the whole process group, so it serves the game's last saves. It stops when its standard input closes, and
  * therefore also when the game is killed.
+ *
+ * <p>By default the server's name is random, and the mesh's name is {@code games}. The jar unpacks itself into the
+ * subfolder {@code runtime}, about 120 MB, which each start repairs. Once an operator has stopped the node, each
+ * client is disconnected as soon as it has no open session.
  */
 public final class EmbeddedNode implements AutoCloseable {
     /** In place of an invite, this founds a new mesh. Exactly one server of a mesh uses it. */

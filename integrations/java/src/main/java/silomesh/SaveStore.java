@@ -57,7 +57,12 @@ public interface SaveStore {
         return new FolderStore(Objects.requireNonNull(folder), create);
     }
 
-    /** A table in PostgreSQL, MariaDB or MySQL, which is created if it is missing at the first use. */
+    /**
+     * A table in PostgreSQL, MariaDB or MySQL, which is created if it is missing at the first use.
+     *
+     * <p>A connection attempt and a statement may each take ten seconds, and a wait for a lock eight. The store aborts
+     * a connection to a read-only server, so that a pool replaces it.
+     */
     static SaveStore jdbc(DataSource database, String table) {
         return jdbc(database, table, true);
     }

@@ -164,6 +164,12 @@ public final class SessionBuilder {
      * <p>Nobody else can take what the session inserts until its save is stored. If the state is still refused after ten seconds,
      * the session ends with {@code SAVE_STATE_REFUSED}, and its unsaved moves are undone. For that, this call
      * {@linkplain SiloMeshClient#lendStore lends} the store to the client.
+     *
+     * <p>A state counts as refused if {@code snapshot} throws, if the database rejects its content or size, or if the
+     * store throws an {@code IllegalArgumentException}. A write that fails is repeated with a fresh snapshot. A login
+     * tries for 30 seconds to a minute, and then fails with {@code SAVE_CALLBACK_FAILED}. A logout that cannot be
+     * stored fails {@code ended()} after 30 seconds, and goes on trying. Two players cannot share one inventory
+     * object, and a {@code close()} from within one of its methods makes no last save.
      */
     public InventorySession load(SaveStore store, StoredInventory inventory) {
         Objects.requireNonNull(store);

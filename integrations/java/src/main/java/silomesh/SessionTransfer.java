@@ -27,6 +27,8 @@ public final class SessionTransfer {
      * the two requests. Offers to one transfer take turns. One that has extracted
      * nothing by the time of {@link InventorySession#release} returns 0, logs a warning, and leaves its items in the
      * container.
+     *
+     * <p>Whatever data an item lacks is lost on those that move. An offer that finds 64 waiting returns 0.
      */
     public CompletableFuture<Long> offer(Map<Item, Long> contents) {
         // The move may begin later, when the caller has reused its map.

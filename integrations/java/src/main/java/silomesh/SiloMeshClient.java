@@ -44,6 +44,11 @@ import java.util.stream.Stream;
  *
  * <p>Calls are queued, and {@link #flush} sends them as one request. While the node is away they wait, and each takes
  * effect once however often its request has to be repeated. The class is thread-safe.
+ *
+ * <p>Up to 65,536 calls wait. A waiting take without a session holds up the later calls with the same {@code by}, or
+ * else on the same storage. Quantities beyond a {@code long} read as {@code Long.MAX_VALUE}. If the mesh has its own
+ * {@code itemNamespace}, leave that prefix out of the id of an item, or it will not equal the one that the node
+ * returns.
  */
 public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(30);
@@ -211,6 +216,12 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      *
      * <p>The work runs in the background while the client is connected, and gives way to logins. It creates no save and ends
      * no session. A state keeps its bytes, and a move that cannot be undone becomes a {@linkplain SaveStore.Save#debts debt}.
+     *
+     * <p>It begins once the node has reached a majority of the voters. It leaves a save alone that is open in another
+     * game, which it tells by the client's name, and one that shows no trace of its last session on this server, as in
+     * an old copy of the store. If the store is the right one, use {@code silo-mesh saves settle}. The client also
+     * knows the stores of the latest player and the latest world, so a game with more lends one that chooses among
+     * them by the scope.
      *
      * @throws IllegalStateException if the client has another store already
      */

@@ -24,6 +24,11 @@ public class SyncAwareRegistry<T extends Entity> implements AutoCloseable {
     /**
      * The game's table. It is called on the game's executor, and what it throws is logged.
      *
+     * <p>It then gets that row's latest change again every five seconds. Later changes do not wait, so a table that is
+     * indexed by position should throw for a block that is still taken. The tables of anchors and transfers follow the
+     * mesh independently, so a hopper can arrive before its anchor. Each start of the game registers every entity
+     * once, and a table may have 262,144 rows.
+     *
      * @param <T> the kind of entity
      */
     public interface Table<T> {
