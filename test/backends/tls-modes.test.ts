@@ -98,7 +98,7 @@ t.test('a MariaDB backend verifies what its URL does not waive, and saves what i
     // The roles differ on these, as the manual says.
     ['ssl-mode=PREFERRED', 'name', 'preferred'],
     ['ssl-mode=REQUIRED', 'name', 'required'],
-    ['ssl-mode=REQUIRED&ssl-ca=', 'name', 'required'],
+    ['ssl-mode=VERIFY_IDENTITY&ssl-ca=', 'name', 'verify-full'],
     ['useSSL=true', 'name', 'required'],
     [`useSSL=true&ssl-ca=${ca}`, 'name', 'verify-ca'],
     ['ssl={"rejectUnauthorized":true}', 'name', 'verify-ca'],
@@ -121,7 +121,7 @@ t.test('a parameter that the driver would ignore does not choose this machine', 
   t.equal(recordedDatabase('mysql:///game'), 'game', 'but an earlier backup may have recorded no host')
 })
 
-t.test('every role refuses an empty parameter about TLS, unless something else names a mode', async (t) => {
+t.test('every role refuses an empty parameter about TLS that could have asked for more', async (t) => {
   const options = { connections: undefined, environment: createRealEnvironment(), logger: silentLogger }
   for (const [scheme, settingsOf, openPlace, names] of [
     [
@@ -140,5 +140,11 @@ t.test('every role refuses an empty parameter about TLS, unless something else n
       t.throws(() => readSavesUrl(url, 'a file'), refusal, `backup: ${url}`)
       t.ok(settingsOf({ ...place(url), driver: { ssl: { ca: 'ca' } } }).config.ssl, `options: ${url}`)
     }
+  for (const url of [
+    'mariadb://db/game?ssl=&sslVerifyCert=false',
+    'mariadb://db/game?ssl-mode=REQUIRED&ssl-ca=',
+    'postgres://db/game?uselibpqcompat=true&sslmode=require&sslrootcert=',
+  ])
+    t.throws(() => readSavesUrl(url, 'a file'), /is empty/, url)
   t.equal(recordedDatabase('mysql://db/game?ssl='), 'game', 'an earlier backup may have recorded one')
 })

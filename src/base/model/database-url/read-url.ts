@@ -3,6 +3,7 @@ import { ConfigError } from '../errors.js'
 import { isAboutMariadbTls, mariadbTlsOf } from './mariadb-url.js'
 import { type Parameter, parametersOf, withoutParameters } from './parameters.js'
 import { isAboutPostgresTls, postgresTlsOf } from './postgres-url.js'
+import { verifies } from './tls-modes.js'
 
 /** The parameters with which the clients take a host or a socket, in place of one before the path. */
 const PLACES = { postgres: ['host'], mariadb: ['host', 'socketPath'] }
@@ -58,13 +59,13 @@ export function readDatabaseUrl(text: string, rules: UrlRules): URL {
   return url
 }
 
-/** An unset variable must not decide whether there is TLS. Templates leave empty parameters beside a mode, which then decides. */
+/** An unset variable must not weaken TLS. Templates leave empty parameters beside a mode, which is harmless if that is off or verifies. */
 function emptyTlsParameterOf(text: string, scheme: string): Parameter | undefined {
   const reader = TLS_READERS.find(({ schemes }) => schemes.test(scheme))
   if (!reader) return undefined
   const isEmpty = (parameter: Parameter) => parameter.value === '' && reader.isAboutTls(parameter)
   const { mode } = reader.tlsOf(withoutParameters(text, isEmpty))
-  return mode === undefined ? parametersOf(text).find(isEmpty) : undefined
+  return mode === 'off' || verifies(mode) ? undefined : parametersOf(text).find(isEmpty)
 }
 
 function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL, places: UrlRules['places']): boolean {
