@@ -129,6 +129,8 @@ export class EarlierSaves {
    */
   async remove(id: string, signal: AbortSignal): Promise<void> {
     this.playingSinceMs.delete(id)
+    // A copy that arrived after the next login with this id would pass for one of the new save.
+    await this.writer?.settled
     await this.history.clear(id, signal).catch((error: unknown) => {
       if (this.retention || !(error instanceof ShelfDeniedError)) throw error
       this.warn(`If keepEarlier has ever been used, the earlier saves of ${id} remain`, error)

@@ -276,3 +276,18 @@ t.test('a sealed copy stays refused while players are still on its original', as
   await zone.stop()
   await t.rejects(visit(await start('zone', onCopy), 'bob'), { ...FOREIGN, message: /lobby does not see/ })
 })
+
+t.test(
+  'a deleted player leaves no earlier save, although the copy of his logout was still waiting',
+  async (t) => {
+    const { root, start } = site(t)
+    const server = await start('lobby', { saves: join(root, 'saves') })
+    const others = await Promise.all(Array.from({ length: 20 }, (_, at) => server.logIn(`other-${at}`)))
+    const zed = await server.logIn('zed')
+    await Promise.all(others.map(({ session }) => session.close()))
+    await zed.session.close()
+    await server.players.delete('zed')
+    await server.logIn('zed')
+    t.same(await server.players.earlier('zed'), [])
+  },
+)
