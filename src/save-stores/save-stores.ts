@@ -128,7 +128,7 @@ interface StoreKind extends Originals {
 type DescribeStore = (signal: AbortSignal, found?: FoundRecord) => Promise<OpenedStore>
 
 const PROBED = new WeakMap<ArchivingSaveStores, ProbedStore>()
-const CLAIMS = new WeakMap<object, ClaimSave>()
+const CLAIMS = new WeakMap<object, { readonly claim: ClaimSave; readonly original: SwappingStore }>()
 const EARLIER_SAVES = new WeakMap<ArchivingSaveStores, EarlierSaves>()
 
 const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new AbortController().signal
@@ -172,7 +172,8 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       })
       const slot = slotWith(id, from ? [from] : formerStoresOf(id))
       const store = storeOf(id, slot, earlier, describe)
-      if (slot.claim) CLAIMS.set(store, identifyingClaim(slot.claim, describe))
+      if (slot.claim)
+        CLAIMS.set(store, { claim: identifyingClaim(slot.claim, describe), original: { ...store } })
       const stored: JointSave['stored'] = (save, moment) => earlier.stored(id, save, moment)
       withJointSave(store.write, { ...kind.jointOf(id), stored })
       return shelve(store, { id, of: stores.of })
@@ -236,7 +237,8 @@ export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
 
 /** Returns how a login claims this very store's save. A game that has wrapped the store is never bypassed. */
 export function claimOf(store: SwappingStore): ClaimSave | undefined {
-  return CLAIMS.get(store)
+  const { claim, original } = CLAIMS.get(store) ?? {}
+  return store.read === original?.read && store.write === original.write ? claim : undefined
 }
 
 /** A claim that succeeds has found the identity that it expects. */

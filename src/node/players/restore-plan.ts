@@ -12,6 +12,7 @@ import {
   identityComponentOf,
   isKeptAsDamaged,
   openingsOf,
+  openingsOfSave,
   unwrapState,
 } from '../../saves/core/save-envelope.js'
 import { markOfStored, parseSaveMark } from '../../saves/core/save-mark.js'
@@ -158,6 +159,7 @@ export async function draftRestore(core: NodeCore, request: PlanRequest, before?
   const dealsUncovered = doubtsAboutDeals(core, ledgers, {
     earlier: save.state,
     present: damaged ? undefined : player.state,
+    presentMark: player.mark,
   })
   const texts = await textsOf(core, [...allOf(earlier), ...allOf(current)], [...moves, ...deals], request)
   const textOf = (item: string) => texts.get(item) ?? item
@@ -248,7 +250,7 @@ function doubtsAboutCount(which: string, { hasUnreadable, flaws }: Belongings, o
 }
 
 /** Where the ledgers' lines begin that the earlier save lacks, and which servers may have such lines. */
-function checkpointOf({ copies, save }: Choice, { scope, state }: StoredPlayer) {
+function checkpointOf({ copies, save }: Choice, { mark, scope, state }: StoredPlayer) {
   // The server that restores dates the copy which it keeps.
   const visits = copies
     .filter((copy) => copy.reason !== 'restore' && (copy.id !== save.id || copy.reason === 'play'))
@@ -258,7 +260,7 @@ function checkpointOf({ copies, save }: Choice, { scope, state }: StoredPlayer) 
     savedAtMs: save.timeMs,
     isDatedByOwner: save.reason !== 'restore',
     visits,
-    openings: { earlier: openingsOf(save.state), present: openingsOf(state) },
+    openings: { earlier: openingsOf(save.state), present: openingsOfSave({ mark, state }) },
   }
 }
 

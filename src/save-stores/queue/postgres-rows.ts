@@ -138,7 +138,8 @@ export class PostgresRows {
     const due = claims.map((_, at) => `(${at}, ${[1, 2, 3, 4].map((column) => `$${4 * at + column}`)})`)
     const text = `WITH silo_due (at, id, expected, mark, identity) AS (VALUES ${due}),
       silo_claimed AS (UPDATE ${table.name} AS stored SET mark = due.mark FROM silo_due AS due
-        WHERE ${this.matchesUnlocked()} AND due.identity = ${identityIn(records.knownTable)} ${DURABLY}, due.at, stored.state)
+        WHERE ${this.matchesUnlocked()} AND due.identity = ${identityIn(records.knownTable)} ${DURABLY}, due.at,
+          coalesce(stored.state::text, '') AS state)
       SELECT state FROM silo_due LEFT JOIN silo_claimed USING (at) ORDER BY at`
     const rows = await table.run({ text, names }, signal)
     // Without its key, a table may have an id twice.

@@ -3,7 +3,7 @@ import { withTimeLimit } from '../../base/util/time-limit.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { predatesRestore } from '../../durable/checkpoints/mark.js'
 import { contentsOf, latestReadable } from '../core/save-envelope.js'
-import { makeSaveMark, type SaveMark } from '../core/save-mark.js'
+import { makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { MarkSwap, StoredSave } from '../save-options.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import type { CapturedSave } from '../writing/save-writer.js'
@@ -30,6 +30,8 @@ interface Claim {
 export class ClosedClaim {
   private claim: Claim | undefined
   private triedMark: string | undefined
+  /** Whether a read has found the save open, so that the next logout to be announced may not be stored yet. */
+  private wasOpen = false
   private givingBack: Promise<void> | undefined
 
   constructor(
@@ -45,7 +47,7 @@ export class ClosedClaim {
   read(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
     if (this.claim?.loaded) return Promise.resolve(this.claim.loaded.save)
     const closed = this.claimable()
-    return closed ? this.claimOrRead(closed, signal) : this.session.game.read(signal)
+    return closed ? this.claimOrRead(closed, signal) : this.readUnclaimed(signal)
   }
 
   /**
@@ -111,20 +113,30 @@ export class ClosedClaim {
     session.requireNotEnded()
     signal?.throwIfAborted()
 
-    claim.swap = { store, expected: closed.text, mark: save.mark.text }
-    const answer = await game.claim(claim.swap, signal).catch((error: unknown) => {
-      // During an outage, every further claim would leave a mark behind.
-      if (!signal?.aborted) parts.admission.forgetAdmitted(key)
-      throw error
-    })
+    const swap = { store, expected: closed.text, mark: save.mark.text }
+    claim.swap = swap
+    const send = () =>
+      game.claim(swap, signal).catch((error: unknown) => {
+        // During an outage, every further claim would leave a mark behind.
+        if (!signal?.aborted) parts.admission.forgetAdmitted(key)
+        throw error
+      })
+    // A logout is announced before it is stored, so the claim of a login that has asked for it can overtake it.
+    const answer = (await send()) ?? (this.wasOpen ? await send() : undefined)
     if (!answer) {
       this.withdraw(claim)
-      return game.read(signal)
+      return this.readUnclaimed(signal)
     }
     const state = parseState(answer.json, key)
     claim.loaded = { save: { state, mark: closed.text }, contents: contentsOf(state) }
     await game.admitOnce(answer.stores, signal)
     return claim.loaded.save
+  }
+
+  private async readUnclaimed(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
+    const stored = await this.session.game.read(signal)
+    this.wasOpen = parseSaveMark(stored?.mark)?.isClean === false
+    return stored
   }
 
   /** As for any save, the journal must hold the mark, and a peer the header of this server's tallies. */

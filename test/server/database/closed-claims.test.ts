@@ -84,3 +84,13 @@ async function check(t: Test, server: string) {
 
 t.test('a claim on PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL))
 t.test('a claim on MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL))
+
+t.test('a state of NULL is damaged, and loads once it is repaired', { skip: withoutPostgres }, async (t) => {
+  const { mine, row, url } = await afterLogout(t, SHARED_URL)
+  const before = await row()
+  await query(url, 'alter table player_saves alter state drop not null')
+  await query(url, 'update player_saves set state = null')
+  await t.rejects(mine.logIn('ann'), { code: 'SAVE_DAMAGED' })
+  await query(url, `update player_saves set state = '${before.state}'`)
+  t.same((await mine.logIn('ann')).state.bag, { 'minecraft:gem': 64 })
+})

@@ -1,11 +1,14 @@
 /** Finds the sessions of a player whose deals have no reliable lines, even where the ledgers are whole. */
 import { openingsBetween } from '../../../saves/core/openings.js'
-import { dealsSinceOf, openingsOf } from '../../../saves/core/save-envelope.js'
+import { dealsSinceOf, openingsOf, openingsOfSave } from '../../../saves/core/save-envelope.js'
+import type { SaveMark } from '../../../saves/core/save-mark.js'
 
 /** Two saves in their envelopes. The present one is undefined if it is damaged. */
 export interface SavedSpan {
   readonly earlier: unknown
   readonly present: unknown
+  /** It names a session that has only claimed the present save. */
+  readonly presentMark?: SaveMark | undefined
 }
 
 const CAUSES = 'a version before 0.9.0, no ledger, or items that could not be counted'
@@ -26,8 +29,11 @@ export function unrecordedDeals({ earlier, present }: SavedSpan): string[] {
 }
 
 /** Only a server itself marks its deals as undone. `departed` are the servers with lines of deals that have left or were retired. */
-export function unreconciledDeals({ earlier, present }: SavedSpan, departed: readonly string[]): string[] {
-  const openings = openingsBetween(openingsOf(earlier), openingsOf(present))
+export function unreconciledDeals(
+  { earlier, present, presentMark }: SavedSpan,
+  departed: readonly string[],
+): string[] {
+  const openings = openingsBetween(openingsOf(earlier), openingsOfSave({ mark: presentMark, state: present }))
   return departed
     .filter(
       (server) =>
