@@ -5,4 +5,4 @@
  */
 
 export { type AdminOptions, type AdminServer, serveAdmin } from './admin/serve-admin.js'
-export type { LentSaves } from './node/players/lent-saves.js'
+export type { LentSaves } from './desk/lent-saves.js'

@@ -456,14 +456,14 @@ export type { BackupHold } from './saves/hold/server-hold.js'
 
 // The support desk: players, rankings and restores
 
+export type { NetDeal } from './desk/deals-since.js'
+export type { HolderOptions, HolderRanking, RankedHolder } from './desk/holders.js'
+export type { LentChunks, LentSaves, SavedStack } from './desk/lent-saves.js'
+export type { PlayerMove } from './desk/move-items.js'
+export type { RestoreResult } from './desk/restore.js'
+export type { NetMove, RestorePlan, WithheldChange } from './desk/restore-plan.js'
+export type { ItemAmount } from './desk/save-reader.js'
 export type { PlayerMoveOptions, Players, RestoreOptions, RestorePlanOptions } from './node/api/players.js'
-export type { NetDeal } from './node/players/deals-since.js'
-export type { HolderOptions, HolderRanking, RankedHolder } from './node/players/holders.js'
-export type { LentChunks, LentSaves, SavedStack } from './node/players/lent-saves.js'
-export type { PlayerMove } from './node/players/move-items.js'
-export type { RestoreResult } from './node/players/restore.js'
-export type { NetMove, RestorePlan, WithheldChange } from './node/players/restore-plan.js'
-export type { ItemAmount } from './node/players/save-reader.js'
 
 // Backends, and the ports for writing your own
 

@@ -1,6 +1,6 @@
+import type { LentSaves } from '../../src/desk/lent-saves.js'
+import { serversAwaitedBy } from '../../src/desk/stored-player.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import type { LentSaves } from '../../src/node/players/lent-saves.js'
-import { serversAwaitedBy } from '../../src/node/players/stored-player.js'
 import { ORE } from '../run/dealers.js'
 import type { Run } from '../run/run.js'
 

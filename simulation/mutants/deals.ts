@@ -1,7 +1,7 @@
 import { ScopeClosedError } from '../../src/base/model/errors.js'
+import { PutAway } from '../../src/desk/core/put-away.js'
 import { DealRecorder } from '../../src/items/storage/deal-recorder.js'
 import { Players } from '../../src/node/api/players.js'
-import { PutAway } from '../../src/node/players/core/put-away.js'
 import { StoreComparison } from '../../src/saves/copies/store-comparison.js'
 import { TokenService } from '../../src/saves/copies/token-service.js'
 import { membersOf, Ties } from '../../src/saves/core/ties.js'

@@ -1,9 +1,9 @@
 import type { Environment } from '../base/ports/environment.js'
+import type { LentSaves } from '../desk/lent-saves.js'
 import { itemSettings } from '../items/storage/amounts.js'
 import type { LabelledCount } from '../items/storage/player-counts.js'
 import { type AdminAccess, adminAccess } from '../node/access/admin.js'
 import type { MeshNode } from '../node/mesh-node.js'
-import type { LentSaves } from '../node/players/lent-saves.js'
 import type { Monitor } from '../node/status/monitor.js'
 
 /** Running totals, from which readers compute rates. */

@@ -2,6 +2,7 @@ import type { MeshAuditor } from '../audit/mesh-auditor.js'
 import type { BackendDriver } from '../backends/driver/backend-driver.js'
 import type { ConsistencyLevel } from '../base/model/consistency.js'
 import { NotLoadedError, NotRunningError, ObserverError, type SiloMeshError } from '../base/model/errors.js'
+import type { ItemHistory } from '../base/model/items/item-history.js'
 import { RenamedIds } from '../base/model/items/item-names.js'
 import type { ItemVocabulary } from '../base/model/items/item-search.js'
 import { nameFreedMs } from '../base/model/timings.js'
@@ -14,6 +15,7 @@ import type { GroupGuard } from '../consensus/group/group-guard.js'
 import type { StrongGroup } from '../consensus/group/strong-group.js'
 import type { StoreMigrator } from '../consensus/home/store-migrator.js'
 import type { Registry } from '../consensus/registry/registry.js'
+import type { DeskHost, Holding } from '../desk/desk-host.js'
 import type { DurableState } from '../durable/commit/durable-state.js'
 import { worldOfPartition } from '../durable/commit/partitions.js'
 import type { WriteGroup } from '../durable/commit/write-group.js'
@@ -95,8 +97,10 @@ import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
 import { StandingReport } from './lifecycle/standing-report.js'
 import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
+import { itemHistoryOf } from './rollback/item-history-of.js'
 import { StateChanges } from './state-changes.js'
 import type { Monitor } from './status/monitor.js'
+import { scanHoldings } from './status/storage-scan.js'
 import type { ContainerRunner } from './status/transfer-runs.js'
 import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
@@ -106,7 +110,7 @@ import { WorldLoads } from './worlds/world-loads.js'
  * Holds the parts of a node, creates them in their order, and starts and stops them. The functions in `assembly` connect
  * them with each other. `MeshNode` is its public facade.
  */
-export class NodeCore implements StorageHost {
+export class NodeCore implements DeskHost, StorageHost {
   readonly settings: ItemSettings
   readonly disk: DiskWatch
   readonly playerCounts = new PlayerCounts()
@@ -424,6 +428,14 @@ export class NodeCore implements StorageHost {
     if (!this.hasLoaded) throw new NotLoadedError()
     if (partition && this.worldLoads.lacks(partition))
       throw new NotLoadedError(worldOfPartition(partition.name))
+  }
+
+  holdings(onDamaged: () => void): Iterable<Holding> {
+    return scanHoldings(this, onDamaged)
+  }
+
+  itemHistory(): ItemHistory {
+    return itemHistoryOf(this)
   }
 
   /** For a read across storages, which must not take a world that is not loaded for an empty one. */

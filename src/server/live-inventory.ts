@@ -1,10 +1,10 @@
 /** Makes the inventory of a session from a description. A session needs its containers before it has loaded the state that they are in. */
 
 import { InvalidArgumentError } from '../base/model/errors.js'
+import type { SavedStack } from '../desk/lent-saves.js'
 import type { Container } from '../items/containers/container.js'
 import { directAccessTo, withDirectAccess } from '../items/containers/direct-access.js'
 import type { Amount } from '../items/storage/amounts.js'
-import type { SavedStack } from '../node/players/lent-saves.js'
 import { IF_FIELD_IS_NEW } from '../saves/core/game-terms.js'
 import { type CostlyLookup, withOneLookup } from '../saves/inventory/container-lookup.js'
 import { heldIn, holderOf } from '../saves/inventory/holder.js'

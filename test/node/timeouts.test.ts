@@ -11,7 +11,7 @@ import {
 import { strongStoreAccess } from '../../src/node/access/strong-store.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 import { delayedBackend, type Way } from '../backends/memory/delayed-backend.js'
-import { gameOn, storedItems } from './players/game.js'
+import { gameOn, storedItems } from '../desk/game.js'
 
 interface Limit {
   readonly timeoutMs: number

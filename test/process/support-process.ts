@@ -3,8 +3,8 @@ import pg from 'pg'
 import { serveAdmin } from '../../src/admin.js'
 import { type ItemCounts, MeshNode, postgresSaves } from '../../src/index.js'
 import { serveParent } from '../../src/platform/serve-parent.js'
+import { gameOn } from '../desk/game.js'
 import { RAFT, SECRET } from '../node/loopback-mesh.js'
-import { gameOn } from '../node/players/game.js'
 
 export interface Arguments {
   readonly serverId: string

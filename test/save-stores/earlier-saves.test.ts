@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { folderSaves, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
-import { gameOn, storedItems } from '../node/players/game.js'
+import { gameOn, storedItems } from '../desk/game.js'
 import { until } from '../until.js'
 import { checkEarlierSaves, playerIn } from './earlier-saves.js'
 

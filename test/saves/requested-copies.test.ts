@@ -8,7 +8,7 @@ import {
   type SaveWriteContext,
 } from '../../src/index.js'
 import { TestMesh } from '../../src/testing.js'
-import { gameOn, storedItems } from '../node/players/game.js'
+import { gameOn, storedItems } from '../desk/game.js'
 
 const KIT = { 'a:gold': 100, 'a:sword': 1 }
 

@@ -1,7 +1,7 @@
 import { ConflictError } from '../../../src/base/model/errors.js'
+import type { LentSaves } from '../../../src/desk/lent-saves.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
-import type { LentSaves } from '../../../src/node/players/lent-saves.js'
 import { unwrapState } from '../../../src/saves/core/save-envelope.js'
 import { plainInventory } from '../../../src/saves/inventory/plain-inventory.js'
 import type { NewSave, SaveWriteContext, StoredSave } from '../../../src/saves/save-options.js'

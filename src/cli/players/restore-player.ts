@@ -1,7 +1,7 @@
 import type { Given } from '../../admin/routes.js'
 import { shellWord } from '../../base/util/shell-word.js'
 import { isoTime } from '../../base/util/time-text.js'
-import { adviceOnConsent } from '../../node/players/core/advice.js'
+import { adviceOnConsent } from '../../desk/core/advice.js'
 import { confirm } from '../../terminal/confirm.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { printJson, printTable } from '../../terminal/output.js'

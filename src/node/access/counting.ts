@@ -1,7 +1,8 @@
+import type { Holding } from '../../desk/desk-host.js'
+import type { ItemParts } from '../../desk/save-reader.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
-import type { ItemParts } from '../players/save-reader.js'
-import { type Holding, listStorages, scanHoldings } from '../status/storage-scan.js'
+import { listStorages, scanHoldings } from '../status/storage-scan.js'
 
 /** What `testGame` needs of a node to count every item. */
 export interface CountingAccess {

@@ -1,19 +1,19 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import { checkActor } from '../../durable/ledger/entry.js'
-import type { NodeCore } from '../node-core.js'
-import { stillHolds } from '../players/core/revision.js'
-import { checkLentSaves, type LentSaves } from '../players/lent-saves.js'
-import { type MoveRequest, moveItems, type PlayerMove } from '../players/move-items.js'
-import { type PlayerPage, playerPage } from '../players/player-page.js'
+import { stillHolds } from '../../desk/core/revision.js'
+import type { DeskHost } from '../../desk/desk-host.js'
+import { checkLentSaves, type LentSaves } from '../../desk/lent-saves.js'
+import { type MoveRequest, moveItems, type PlayerMove } from '../../desk/move-items.js'
+import { type PlayerPage, playerPage } from '../../desk/player-page.js'
 import {
   applyRestore,
   consentError,
   outdatedPlanError,
   type RestoreResult,
   settleDraft,
-} from '../players/restore.js'
-import { type Draft, draftRestore, type PlanRequest, type RestorePlan } from '../players/restore-plan.js'
+} from '../../desk/restore.js'
+import { type Draft, draftRestore, type PlanRequest, type RestorePlan } from '../../desk/restore-plan.js'
+import { checkActor } from '../../durable/ledger/entry.js'
 import type { LedgerView } from './ledger-view.js'
 
 /** The largest time that a `Date` holds. */
@@ -93,18 +93,18 @@ export interface PlayerMoveOptions {
 
 /** `node.players`: gives a player back what was lost outside storages, and moves an offline player's items. See docs/operations/support.md. */
 export class Players {
-  readonly #core: NodeCore
+  readonly #host: DeskHost
   readonly #ledger: LedgerView
 
   /** @internal */
-  constructor(core: NodeCore, ledger: LedgerView) {
-    this.#core = core
+  constructor(host: DeskHost, ledger: LedgerView) {
+    this.#host = host
     this.#ledger = ledger
   }
 
   /** @internal */
   page(id: string, saves: LentSaves, timeoutMs: number): Promise<PlayerPage> {
-    return playerPage(this.#core, this.#ledger, { id, saves, timeoutMs })
+    return playerPage(this.#host, this.#ledger, { id, saves, timeoutMs })
   }
 
   /**
@@ -114,7 +114,7 @@ export class Players {
    */
   async planRestore(id: string, options: RestorePlanOptions): Promise<RestorePlan> {
     requireKnownOptions('players.planRestore', options, PLAN_OPTIONS)
-    return (await draftRestore(this.#core, requestOf('players.planRestore', id, options))).plan
+    return (await draftRestore(this.#host, requestOf('players.planRestore', id, options))).plan
   }
 
   /**
@@ -131,14 +131,14 @@ export class Players {
     })
     const request = requestOf('players.restore', id, options)
     const operator = checkActor(options.by ?? OPERATOR)
-    const makeDraft = (before?: Draft) => draftRestore(this.#core, request, before)
+    const makeDraft = (before?: Draft) => draftRestore(this.#host, request, before)
     const draft = await makeDraft()
     const { needsConsent, revision } = draft.plan
     if (!stillHolds(options.revision ?? revision, revision)) throw outdatedPlanError(draft.player.scope)
     if (needsConsent && options.acceptDoubling !== true) throw consentError(draft, request)
     return applyRestore(
-      this.#core,
-      await settleDraft(this.#core, draft, request, makeDraft),
+      this.#host,
+      await settleDraft(this.#host, draft, request, makeDraft),
       request,
       operator,
     )
@@ -150,12 +150,12 @@ export class Players {
    * `Saves.open`. OutcomeUnknownError if the items have moved and the save is not stored: the move is undone unless it still is.
    */
   async take(id: string, options: PlayerMoveOptions): Promise<PlayerMove> {
-    return moveItems(this.#core, moveOf('take', id, options))
+    return moveItems(this.#host, moveOf('take', id, options))
   }
 
   /** Moves items from a storage into an offline player's inventory, as far as they are there and fit. @throws as `take` */
   async give(id: string, options: PlayerMoveOptions): Promise<PlayerMove> {
-    return moveItems(this.#core, moveOf('give', id, options))
+    return moveItems(this.#host, moveOf('give', id, options))
   }
 }
 

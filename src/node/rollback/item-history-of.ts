@@ -1,6 +1,6 @@
+import { ItemHistory } from '../../base/model/items/item-history.js'
 import { readEndedRenames } from '../../consensus/registry/ended-renames.js'
 import type { RollbackAccess } from '../access/rollback.js'
-import { ItemHistory } from './core/item-history.js'
 
 /** The renames, present and ended, in this server's copy of the strong store. */
 export function itemHistoryOf({ itemNames, registry }: RollbackAccess): ItemHistory {

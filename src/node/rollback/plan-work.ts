@@ -1,5 +1,6 @@
 import { AbortedError, NotFoundError, ReadLevelNotReachedError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
+import type { ItemHistory } from '../../base/model/items/item-history.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Limit } from '../../base/util/deadline.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -9,7 +10,6 @@ import type { BatchWrite } from '../../items/storage/batch.js'
 import { Room } from '../../items/storage/room.js'
 import { rollbackAccess } from '../access/rollback.js'
 import type { MeshNode } from '../mesh-node.js'
-import type { ItemHistory } from './core/item-history.js'
 import type { Row } from './core/piece.js'
 import {
   madeOf,

@@ -1,5 +1,5 @@
+import type { Holding } from '../../desk/desk-host.js'
 import { SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
-import type { Quantity } from '../../state/model/rights.js'
 import type { Wanted } from '../../state/partition/dormant/dormant-cells.js'
 import {
   type StorageTotals,
@@ -60,16 +60,6 @@ export function* scanTransit(
     const transit = namespace.totalKinds > 0 ? transitOf(namespace.name) : undefined
     if (transit) yield { ...transit, partition, namespace }
   }
-}
-
-/** A quantity of one item in one place. */
-export interface Holding {
-  /** The same object for all holdings of a storage, which come one after another. Undefined for items in transit. */
-  readonly place: (Pick<ScannedStorage, 'world'> & { readonly storage: string }) | undefined
-  /** The item's key, after all renames. */
-  readonly item: string
-  /** It can be 0 or less. Such holdings are not skipped, so that no step of the walk takes long. */
-  readonly quantity: Quantity
 }
 
 /** Walks every item in transit, and in the storages that can be read. A caller may spread the walk over many turns. */

@@ -1,9 +1,10 @@
 import { idOfKey } from '../../base/model/items/item-names.js'
 import { inSlices } from '../../base/util/slices.js'
+import type { Holding } from '../../desk/desk-host.js'
 import { addQuantities } from '../../state/model/quantity.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { NodeCore } from '../node-core.js'
-import { type Holding, scanHoldings } from './storage-scan.js'
+import { scanHoldings } from './storage-scan.js'
 import type { Place } from './storage-search.js'
 
 /** The item ids whose supply is counted. The items of further ids are reported as one sum. */

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
+import { linesAfterMark } from '../../../src/desk/lines-after-mark.js'
 import { type MeshNode, memorySaves, PLAYER_OPTIONS, plainInventory } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { linesAfterMark } from '../../../src/node/players/lines-after-mark.js'
 import { Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { parseSaveMark } from '../../../src/saves/core/save-mark.js'
 import { TestMesh } from '../../../src/testing.js'

@@ -7,8 +7,8 @@ import { writeStanding } from '../../../src/mesh/membership/retirement-records.j
 import { coreOf } from '../../../src/node/internals.js'
 import { SupportNotes } from '../../../src/saves/session/support-notes.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
+import { gameOn, storedItems } from '../../desk/game.js'
 import { DIAMOND, historyMesh, linesOf, STEVE } from '../history-mesh.js'
-import { gameOn, storedItems } from '../players/game.js'
 
 const STANDING = { standingReport: true } as const
 const EVENT = { worlds: ['event'] }

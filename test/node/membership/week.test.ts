@@ -10,9 +10,9 @@ import {
 } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
+import { gameOn } from '../../desk/game.js'
 import { nonEmpty } from '../../non-empty.js'
 import { ChangingMesh, copyDirectory, DIRT, MEMBER } from '../changing-mesh.js'
-import { gameOn } from '../players/game.js'
 
 const DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday']
 const PLAYERS = ['ann', 'bob', 'cid']

@@ -7,8 +7,8 @@ import {
   plainInventory,
 } from '../../../src/index.js'
 import { adminAccess } from '../../../src/node/access/admin.js'
+import { gameOn } from '../../desk/game.js'
 import { ChangingMesh, DIRT, MEMBER } from '../changing-mesh.js'
-import { gameOn } from '../players/game.js'
 
 const DISPOSABLE = { disposable: true, retireAfterMs: 20_000, ledger: {} } as const
 const OVERDUE = { code: 'SAVE_OVERDUE' }
