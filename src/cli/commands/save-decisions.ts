@@ -16,9 +16,9 @@ interface SaveOptions extends TimedOptions {
 }
 
 const ACCEPTING = `An accepted save that nobody can reconcile loads as it is, on any server. Items that were moved between the time of
-the save and that of the storages may be doubled or lost. A save that can be reconciled still is.
+the save and that of the storages may be doubled or lost. A save that can be reconciled still is.`
 
-With --restored-store, a player whom the restored store lacks begins anew. One who is online keeps the live inventory
+const OF_RESTORED_STORE = `With --restored-store, a player whom the restored store lacks begins anew. One who is online keeps the live inventory
 if the copy is from the present login, and otherwise goes on from the copy. Run the command again after another
 restore, and for players who stay away for more than a week.`
 
@@ -34,7 +34,9 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
       .option('--player <id>', 'the save of that player, as the game names it')
       .addOption(new Option('--world <id>', 'the save of that world').conflicts('player'))
       .addHelpText('after', `\n${help}`)
-  addTimeout(subcommand('accept', 'Make saves load that nobody can reconcile', ACCEPTING))
+  addTimeout(
+    subcommand('accept', 'Make saves load that nobody can reconcile', `${ACCEPTING}\n\n${OF_RESTORED_STORE}`),
+  )
     .addOption(
       new Option('--before-restore', 'all saves from before the restore of the whole mesh').conflicts([
         'player',
@@ -63,7 +65,7 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
 async function accept(context: CommandContext, options: SaveOptions): Promise<void> {
   const { send, outcome } = acceptanceOf(context, options)
   context.stderr.write(`${ACCEPTING}\n`)
-  if (options.restoredStore) context.stderr.write(`${RESTORED_STORE}\n`)
+  if (options.restoredStore) context.stderr.write(`${OF_RESTORED_STORE}\n${RESTORED_STORE}\n`)
   await confirm(context, 'Go ahead?', options.yes)
   const done = await send()
   if (options.json) printJson(context.stdout, done)

@@ -292,7 +292,7 @@ export const CHECKS = {
     const { locked, servers, status } = facts
     for (const { isDisposable, outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
-      const message = `${outOfReach} items can be withdrawn here only provisionally, because ${serverId} holds the rights and cannot be reached`
+      const message = `${outOfReach} items are out of reach, because ${serverId} holds the rights and cannot be reached`
       const remedy =
         status === 'alive'
           ? 'It runs, but no link or route leads to it. Check the links of the servers in between.'
@@ -359,7 +359,7 @@ export const CHECKS = {
         `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
         isDiskSick
           ? 'Repair the disk. The server then undoes those insertions.'
-          : `Repair what the error names. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
+          : `They are freed once a game has loaded that save, so repair what prevents that, or wait for the player's next login. Otherwise \`silo-mesh saves settle ${flagOfScope(scope)}\` frees the items, which may double them.`,
       )
     }
     if (strandedSaves) {
@@ -378,7 +378,7 @@ export const CHECKS = {
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load as it is.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept` with `--player <id>`, or `--world <id>` for a chest, lets a refused one load as it is.',
       )
     if (saves?.doubled)
       yield warning(

@@ -20,6 +20,12 @@ public record Scope(String kind, String id) {
         return new Scope("player", id);
     }
 
+    /** The scope as the node's messages name it, such as {@code player:steve}. */
+    @Override
+    public String toString() {
+        return kind + ":" + id;
+    }
+
     static Scope fromJson(Object json) {
         Map.Entry<String, Object> only = Json.object(json).entrySet().iterator().next();
         return new Scope(only.getKey(), (String) only.getValue());
