@@ -42,7 +42,7 @@ async function measure(size: number, line: (text: string) => void) {
   await fleet.grow(size)
   const formed = await fleet.secondsUntil(() => isFormed(fleet))
   await fleet.pass(SETTLING_SECONDS * 1_000)
-  step('all know each other and have the strong store', `${formed?.toFixed(1)} s after the last start`)
+  step('all know each other and have the strong keys', `${formed?.toFixed(1)} s after the last start`)
 
   const edges = edgesOf(fleet)
   const edgeLinksMax = Math.max(...edges.map((edge) => fleet.linksOf(edge)))

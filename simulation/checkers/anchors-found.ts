@@ -9,7 +9,7 @@ import type { Checker } from './checker.js'
 const EDGE = 2 ** 31 - 1
 const EVERYWHERE = { from: { x: -EDGE, y: -EDGE, z: -EDGE }, to: { x: EDGE, y: EDGE, z: EDGE } }
 
-/** Searches by place find the anchors that a scan of the strong store finds (H3). */
+/** Searches by place find the anchors that a scan of the strong keys finds (H3). */
 export function anchorsFound(run: Run): Checker {
   const observe = () => {
     for (const { name, node, number } of run.cluster.servers) {

@@ -8,7 +8,7 @@ import type { Books, Moves } from './books.js'
 /** A limit of bytes or cells that no history reaches. */
 export const UNLIMITED = 1e6
 
-/** A delta, or the revision of the strong store that was applied. */
+/** A delta, or the revision of the strong keys that was applied. */
 type JournalRecord = { readonly delta: Delta; readonly moves: Moves } | { readonly revision: number }
 
 export interface Disk {

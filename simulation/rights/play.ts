@@ -7,7 +7,7 @@ import { Repeats } from './repeats.js'
 import { takeStep } from './steps.js'
 
 const OWN_WORK = ['wait', 'apply', 'report', 'tick', 'settle', 'collect', 'commit'] as const
-/** These answer calls of the strong store, whose callers go on within a few microtasks. */
+/** These answer calls of the strong keys, whose callers go on within a few microtasks. */
 const ANSWERING: ReadonlySet<StepKind> = new Set(['apply', 'propose', 'retire'])
 const MICROTASKS = 3
 /** A mesh is at rest after so many calms without a write. */

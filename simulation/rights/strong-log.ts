@@ -24,7 +24,7 @@ export class StrongLog {
   }
 }
 
-/** One server's copy of the strong store. It lags behind the log, and its calls stay unanswered, until `catchUp`. */
+/** One server's copy of the strong keys. It lags behind the log, and its calls stay unanswered, until `catchUp`. */
 export class LogFollower implements StrongStore {
   revision = 0
   private readonly keys = new KeyValueStore()

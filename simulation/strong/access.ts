@@ -3,7 +3,7 @@ import type { StrongStore } from '../../src/consensus/group/strong-store.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 
-/** The strong store below a node's anchors, transfers and locks: only the simulator looks at it directly. */
+/** The strong keys below a node's anchors, transfers and locks: only the simulator looks at it directly. */
 export function strongStoreOf(node: MeshNode): StrongStore {
   return coreOf(node).registry.parts.store
 }

@@ -67,7 +67,7 @@ interface Marking<In extends Fields, Out extends Fields> extends Description<In,
   ): Output<Out>
 }
 
-/** A change in the strong store, which cannot share an append with this server's journal and so runs at most once. */
+/** A change in the strong keys, which cannot share an append with this server's journal and so runs at most once. */
 interface Strong<In extends Fields, Out extends Fields> extends Description<In, Out> {
   run(input: Input<In>, services: Services): Promise<Output<Out>>
 }

@@ -427,7 +427,7 @@ for (const [name, calls, home] of CASES)
   })
 
 for (const home of ['the mesh', 'a backend'] as const)
-  t.test(`contended calls succeed once the others pause, with the strong store in ${home}`, async (t) => {
+  t.test(`contended calls succeed once the others pause, with the strong keys in ${home}`, async (t) => {
     const { mesh, nodes } = await threeServers(t, 20, home)
     const { id } = await mesh.passUntil(nodes[0]!.anchors.create({ storage: 'vault', ...place(0) }))
     await mesh.pass(1_000)

@@ -340,7 +340,7 @@ t.test('a new server learns of a replaced store before its first login', async (
   await mesh.passUntil(hub.saves.stores.replace([former.restored()]))
   const zone = await mesh.start('zone')
   await mesh.passUntil(new Promise((resolve) => zone.on('linkUp', resolve)))
-  t.same(zone.saves.stores.restored, [], 'the login begins before the strong store has arrived')
+  t.same(zone.saves.stores.restored, [], 'the login begins before the strong keys have arrived')
   await t.rejects(open(zone, former), { code: 'SAVE_STORE_REPLACED' })
   t.equal(await former.of('steve').read({}), undefined)
 })

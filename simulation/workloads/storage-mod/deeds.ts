@@ -51,7 +51,7 @@ export class Deeds {
     return this.#anchorsOf.get(id)?.some((anchor) => this.mayBeGone(anchor)) === true
   }
 
-  /** Says why a current copy of the strong store cannot consist of these entities. */
+  /** Says why a current copy of the strong keys cannot consist of these entities. */
   objectionTo(present: ReadonlySet<string>): string | undefined {
     for (const id of this.#created) if (!present.has(id) && !this.mayBeGone(id)) return `lacks ${id}`
     for (const id of this.#deleted) if (present.has(id)) return `has ${id}, which was deleted`

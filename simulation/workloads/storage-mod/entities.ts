@@ -17,7 +17,7 @@ export interface Row {
   readonly world?: string | undefined
 }
 
-/** Reads a node's copy of the strong store, synchronously and without the code that the workload judges. */
+/** Reads a node's copy of the strong keys, synchronously and without the code that the workload judges. */
 export function entitiesOf(node: MeshNode, kind: Kind): Row[] {
   const store = strongStoreOf(node)
   switch (kind) {

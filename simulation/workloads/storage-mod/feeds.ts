@@ -8,7 +8,7 @@ import { type Feature, follow, type Host, type Stage } from './stage.js'
 const WATCHED = ['anchors', 'transfers'] as const
 type Watched = (typeof WATCHED)[number]
 
-/** A map of the world, which reads the strong store once at each start and then follows `watch()` (X4, X5). */
+/** A map of the world, which reads the strong keys once at each start and then follows `watch()` (X4, X5). */
 export class Feeds implements Pick<Feature, 'start' | 'settle'> {
   readonly #views = new Map<Host, Record<Watched, Map<string, Row>>>()
   /** The revision that each server had when it stopped cleanly. */
@@ -74,7 +74,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
         'X5',
         server,
         holds,
-        `the strong store goes from revision ${last} to ${store.revision}`,
+        `the strong keys go from revision ${last} to ${store.revision}`,
       )
       last = store.revision
     }

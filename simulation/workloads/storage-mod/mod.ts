@@ -78,7 +78,7 @@ export class Mod {
     await stage.eventually('O1', 'all disks are trusted again', (_, node) =>
       coreOf(node).disk.isAside ? 'stands aside' : undefined,
     )
-    await stage.eventually('C3', 'the strong store is whole', (server, node) =>
+    await stage.eventually('C3', 'the strong keys are whole', (server, node) =>
       this.#whyNotWhole(server, node),
     )
     for (const server of stage.servers)

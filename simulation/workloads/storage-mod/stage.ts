@@ -80,7 +80,7 @@ export class Stage {
     return this.servers.filter((other) => other !== server)
   }
 
-  /** Whether the manual allows this server to show an earlier state of the strong store. */
+  /** Whether the manual allows this server to show an earlier state of the strong keys. */
   mayGoBack(server: Host): boolean {
     return this.isRecovering || this.restored.has(server)
   }

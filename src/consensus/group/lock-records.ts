@@ -1,5 +1,5 @@
 /**
- * A lock is granted by the strong store, while the data that it guards travels by gossip. The records here close that
+ * A lock is granted through the strong keys, while the data that it guards travels by gossip. The records here close that
  * gap. A holder that has written leaves its *position* when it releases the lock, and the next holder waits until it
  * has those writes. Each waiter also leaves an *intent*, which its release removes. Unlike the waiter's own key, the
  * intent is not attached to a lease, so one that outlives its waiter shows that a holder may have been interrupted.
@@ -68,7 +68,7 @@ export const MAX_ORPHANED_INTENTS = 1_024
 /** The stale records of one kind that a release deals with. Four such batches and its own writes fit a transaction. */
 const MAX_REMOVALS = (STATE_MACHINE_LIMITS.maxOperations - 8) / 4
 
-/** Reads and writes the positions, intents and doubts in the strong store. */
+/** Reads and writes the positions, intents and doubts in the strong keys. */
 export class LockRecords {
   private recorded = 0
   /**

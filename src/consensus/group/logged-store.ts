@@ -16,7 +16,7 @@ import type {
 import { WatchHub } from './watch-hub.js'
 
 /**
- * A strong store built on an ordered log. Commands are appended to the log, and reads come from the locally applied
+ * The strong keys, built on an ordered log. Commands are appended to the log, and reads come from the locally applied
  * state. A subclass drives the log, which is either the mesh's Raft log or a log in a backend.
  */
 export abstract class LoggedStore implements StrongStore {

@@ -22,7 +22,7 @@ export interface StoreFreshnessOptions {
 }
 
 /**
- * Knows whether this server's copy of the strong store has caught up since the start (invariant RAFT-24).
+ * Knows whether this server's copy of the strong keys has caught up since the start (invariant RAFT-24).
  *
  * A restarted server reads the copy in its journal, which may be weeks old. Whatever cannot be taken back waits for
  * `isCurrent`. Whatever has to work without a majority waits only while `isAwaited`.
@@ -74,7 +74,7 @@ export class StoreFreshness {
       await journal(disk.hardStateRecord())
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
-      logger.debug({ error }, 'a crash may take back the latest changes of the copy of the strong store')
+      logger.debug({ error }, 'a crash may take back the latest changes of the copy of the strong keys')
     }
   }
 
@@ -127,7 +127,7 @@ export class StoreFreshness {
       },
       (error: unknown) => {
         this.isAsking = false
-        logger.debug({ error }, 'the copy of the strong store is not confirmed yet')
+        logger.debug({ error }, 'the copy of the strong keys is not confirmed yet')
         this.askLater()
       },
     )

@@ -80,7 +80,7 @@ const INVITATIONS: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
   'snapshot',
 ])
 
-/** This server's part in the Raft group of the mesh, and the strong store on top of it. */
+/** This server's part in the Raft group of the mesh, and the strong keys on top of it. */
 export class StrongGroup extends LoggedStore implements RaftOwner {
   /** This server enters only groups of this home. */
   home: Home = FIRST_HOME

@@ -26,7 +26,7 @@ import { moveOf } from './core/home.js'
 const LOOK_MS = 50
 
 /**
- * The strong store of a server, in whichever home it is. During a move reads show the last state of the former home, and
+ * The strong keys of a server, in whichever home they are. During a move reads show the last state of the former home, and
  * operations wait for the next one.
  */
 export class HomeStore implements StrongStore {

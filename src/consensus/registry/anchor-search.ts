@@ -25,7 +25,7 @@ export interface NearestOptions {
   readonly within?: number
 }
 
-/** Finds anchors by place, synchronously, in this server's copy of the strong store. */
+/** Finds anchors by place, synchronously, in this server's copy of the strong keys. */
 export class AnchorSearch {
   constructor(private readonly places: AnchorPlaces) {}
 

@@ -246,7 +246,7 @@ export class Anchors {
     return this.#search.nearest(place, options)
   }
 
-  /** Revision of this server's copy of the strong store. */
+  /** Revision of this server's copy of the strong keys. */
   get revision(): number {
     return this.#parts.store.revision
   }

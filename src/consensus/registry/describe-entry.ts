@@ -7,7 +7,7 @@ import { transferOf } from './transfer.js'
 import { TRANSFERS } from './transfer-records.js'
 
 /**
- * Converts an entry of the strong store to readable JSON with snake_case names. Anchors and transfers show their
+ * Converts a strong key's entry to readable JSON with snake_case names. Anchors and transfers show their
  * fields, and all other entries show their key and value.
  */
 export function describeEntry(entry: KeyValue): Readonly<Record<string, unknown>> {

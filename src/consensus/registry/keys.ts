@@ -1,7 +1,7 @@
 import { keySegment, type Position, placeKey } from '../../base/model/world-position.js'
 
 /**
- * Where anchors and transfers stand in the strong store. What a registry answers is looked up under one of these
+ * Where anchors and transfers stand in the strong keys. What a registry answers is looked up under one of these
  * prefixes; nothing is ever found by reading everything.
  *
  *     registry/anchor/<id>                       the anchor

@@ -75,7 +75,7 @@ export interface Registry {
 }
 
 /**
- * Builds anchors, transfers, renames, storage definitions and locks on top of the strong store.
+ * Builds anchors, transfers, renames, storage definitions and locks on top of the strong keys.
  * @throws InvalidArgumentError
  */
 export function createRegistry(options: RegistryOptions): Registry {

@@ -42,7 +42,7 @@ export interface RenameOptions extends StrongOptions {
 export const MAX_RENAMED_ID_LENGTH = 256
 const FORMAT_VERSION = 1
 
-/** Reads and writes renames in the strong store. */
+/** Reads and writes renames in the strong keys. */
 export class RenameStore {
   constructor(
     private readonly parts: RegistryParts,

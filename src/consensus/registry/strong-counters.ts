@@ -35,7 +35,7 @@ export interface StrongCountersParts {
 }
 
 /**
- * Linearizable counters in the strong store. Calls that arrive while their counter is being written are queued and
+ * Linearizable counters in the strong keys. Calls that arrive while their counter is being written are queued and
  * combined into the next write.
  */
 export class StrongCounters {

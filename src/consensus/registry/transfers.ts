@@ -151,7 +151,7 @@ export class Transfers {
     return this.#calls.get(id, options)
   }
 
-  /** Revision of this server's copy of the strong store. */
+  /** Revision of this server's copy of the strong keys. */
   get revision(): number {
     return this.#parts.store.revision
   }

@@ -32,7 +32,7 @@ export type RegistryChange<Entity> =
       readonly kind: 'registered'
       /** The entity as it is now. */
       readonly entity: Entity
-      /** Revision of the strong store. */
+      /** Revision of the strong keys. */
       readonly revision: number
     }
   | {
@@ -40,6 +40,6 @@ export type RegistryChange<Entity> =
       readonly kind: 'unregistered'
       /** Id of the entity that is gone. */
       readonly id: string
-      /** Revision of the strong store. */
+      /** Revision of the strong keys. */
       readonly revision: number
     }

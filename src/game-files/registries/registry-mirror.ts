@@ -359,7 +359,7 @@ export class RegistryMirror<Stored extends Entity> {
       } catch (error) {
         if (signal.aborted || !(error instanceof SiloMeshError)) throw error
         if (!this.isIdle)
-          logger.info({ error }, 'a registry adopts and removes no row until it reaches the strong store')
+          logger.info({ error }, 'a registry adopts and removes no row until it reaches the strong keys')
         this.wantsComparison = true
         if (this.historyId === undefined) await this.fillFromOwnCopy()
         if (this.pending.length === 0) this.rest()

@@ -48,7 +48,7 @@ interface CallLimit {
 }
 
 /**
- * A host's own registry, kept in step with the mesh on every server. Changes go through the strong store, so all servers have them in
+ * A host's own registry, kept in step with the mesh on every server. Changes go through the strong keys, so all servers have them in
  * one order, and no two servers can register the same thing.
  */
 export abstract class SyncAwareRegistry<Entity extends { readonly id: string; readonly version: number }>

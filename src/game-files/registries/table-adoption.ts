@@ -1,5 +1,5 @@
 /**
- * Takes the rows of a game's existing table into the mesh. The record of that lies in the strong store, and so belongs to one mesh,
+ * Takes the rows of a game's existing table into the mesh. The record of that lies in the strong keys, and so belongs to one mesh,
  * whatever happens to the game's file or the server's disk:
  *
  *     adopted/<type>/<table>/all              the table has been taken in

@@ -6,7 +6,7 @@ import type { Routes } from './routes.js'
 /**
  * Tells whether the transfer behind items in transit has been deleted, or now connects other storages.
  *
- * Items travel by gossip and can overtake the creation of their transfer, so the local copy of the strong store proves
+ * Items travel by gossip and can overtake the creation of their transfer, so the local copy of the strong keys proves
  * nothing by itself. It does after a read barrier that began when the items were already here.
  */
 export class AbandonedTransfers {

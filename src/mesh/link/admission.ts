@@ -10,7 +10,7 @@ import type { OpenLink } from './open-link.js'
 /** Ends the refusal of a name that no timeout will free. It is text because released peers refuse an unknown reason. */
 export const OWNER_HAS_DISK = ' and a data directory'
 
-/** Begins the refusal of a name by a server that could not ask the strong store. */
+/** Begins the refusal of a name by a server that could not ask the strong keys. */
 export const UNCONFIRMED = 'as far as is known without a majority, '
 
 /** In a hello, it says that the server has never loaded its mesh, and so cannot know whose a name is. */

@@ -88,7 +88,7 @@ export class Lineage {
     return this.metGroup ?? (this.facts.isBlank ? BLANK : undefined)
   }
 
-  /** The restores of a linked server, while this server's strong store lacks the newest of them. */
+  /** The restores of a linked server, while this server's strong keys lack the newest of them. */
   get inherited(): string[] | undefined {
     const own = restoreFeatures(this.facts.restores())
     return this.linked()

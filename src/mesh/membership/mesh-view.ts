@@ -4,7 +4,7 @@
  * Each server describes itself in a replicated member cell (presence.ts, members.ts), so membership is eventually
  * consistent, and `MeshView` combines it with the failure detector's verdicts. A server that is merely unreachable
  * stays a member. Only departure or retirement removes it, and the takeover of its state is agreed in the strong
- * store (retirements.ts).
+ * keys (retirements.ts).
  *
  * A restarted server may have lost writes that its peers hold. It assigns no sequence numbers until it has heard
  * from them (startup-check.ts), and takes a new incarnation if they know more than it does (writer-identity.ts).
@@ -61,7 +61,7 @@ export class MeshView {
     /** The fenced and retired servers. */
     private readonly gone = new GoneServers(),
     knowsRetirements: () => boolean = () => true,
-    /** The bindings of names in the strong store. */
+    /** The bindings of names in the strong keys. */
     private readonly bindings: () => Pick<TrustStore, 'binding' | 'role'> | undefined = () => undefined,
     private readonly stopped: () => StoppedMembers | undefined = () => undefined,
     /** The time on which the servers agree, whatever their wall clocks say. */
@@ -142,7 +142,7 @@ export class MeshView {
   }
 
   /**
-   * Whether the server has bound its name in the strong store. One that has joined on this side of a split cannot have, and is
+   * Whether the server has bound its name in the strong keys. One that has joined on this side of a split cannot have, and is
    * unknown to the leader's retirements.
    */
   isBound(server: string): boolean {
@@ -350,7 +350,7 @@ export class MeshView {
   }
 
   /**
-   * The key that owns a name: the one in the strong store, or else the one in the member cell. Undefined if the name
+   * The key that owns a name: the one in the strong keys, or else the one in the member cell. Undefined if the name
    * was never used, or belonged to a memory-only server that is gone.
    */
   nameOwner(serverId: string): Uint8Array | undefined {

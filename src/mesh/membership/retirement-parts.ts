@@ -1,6 +1,6 @@
 /**
- * The entry of a retirement and the reports on it grow with the worlds of the server, and may exceed a value of the strong
- * store. Such a record is written in parts first, under the hash of its bytes, where nobody reads them. The step's own
+ * The entry of a retirement and the reports on it grow with the worlds of the server, and may exceed the value of a strong
+ * key. Such a record is written in parts first, under the hash of its bytes, where nobody reads them. The step's own
  * compare-and-set then puts a *head* that names them in the record's place, so a crash before it changes nothing, and a
  * retry goes on from the parts that are there.
  */

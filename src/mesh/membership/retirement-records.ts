@@ -26,7 +26,7 @@ import {
 import { readRecord } from './retirement-parts.js'
 
 /**
- * The decoded entries of the strong store that retirements use. A change costs the decoding of its own keys, however many
+ * The decoded entries of the strong keys that retirements use. A change costs the decoding of its own keys, however many
  * servers have been retired and however many members have reported.
  */
 export class RetirementRecords {

@@ -5,7 +5,7 @@ import { type RecordWriter, writeRecords } from './retirement-parts.js'
 
 /** The delay before a retirement whose step has failed takes another. */
 const RETRY_MS = 2_000
-/** A member that returns to hundreds of open retirements leaves the strong store to the game's calls. */
+/** A member that returns to hundreds of open retirements leaves the strong keys to the game's calls. */
 const MAX_UNDER_WAY = 16
 
 export interface RetirementWritesOptions extends RecordWriter {

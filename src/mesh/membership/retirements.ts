@@ -89,7 +89,7 @@ const REOPENED_MS = 5_000
 /**
  * Drives this server's part in the retirement of others (docs/internals/garbage-collection.md). It refuses their new
  * writes, reports which of their writes it holds, and folds those servers whose successor it is. All agreed state is
- * in the strong store.
+ * in the strong keys.
  */
 export class Retirements implements Succession {
   /** Called while a retirement needs this server in a world that it has dropped. */
@@ -134,7 +134,7 @@ export class Retirements implements Succession {
     this.take(this.options.records.readAll())
   }
 
-  /** Call it when this server may write to the strong store. */
+  /** Call it when this server may write to the strong keys. */
   start(): void {
     this.isStarted = true
     this.look.ask()
@@ -314,7 +314,7 @@ export class Retirements implements Succession {
     return stored ? Buffer.from(stored.value).toString().split('\n') : []
   }
 
-  /** Applies a change in the strong store at once, and schedules any steps that follow from it. */
+  /** Applies a change in the strong keys at once, and schedules any steps that follow from it. */
   private changed(change: StrongChange): void {
     const { records } = this.options
     if (change.kind === 'reset') this.take(records.readAll())

@@ -35,7 +35,7 @@ export class StoppedMembers {
   constructor(private readonly options: StoppedMembersOptions) {}
 
   /**
-   * The member's report in this server's copy of the strong store. A caller that relies on it for safety must compare
+   * The member's report in this server's copy of the strong keys. A caller that relies on it for safety must compare
    * the store in its write, or use `confirmedReportOf`.
    */
   reportOf(member: string): Holding | undefined {

@@ -49,7 +49,7 @@ export interface WorldHostsOptions {
 }
 
 /**
- * Records in the strong store which servers host which worlds. A server's journal decides what it hosts, and its
+ * Records in the strong keys which servers host which worlds. A server's journal decides what it hosts, and its
  * entries follow the journal. Servers rely on these entries when they drop a world, so that two hosts never both
  * drop it, each counting on the other.
  */
@@ -134,7 +134,7 @@ export class WorldHosts {
   /**
    * Resolves when other hosts hold all of `rows` on disk. This server may then drop the world.
    * Call `settle` afterwards, whatever the outcome.
-   * @throws ConflictError if no host confirms in time, and any error of the strong store
+   * @throws ConflictError if no host confirms in time, and any error of the strong keys
    */
   async handOver(world: string, rows: readonly HeldRow[], untilMs: number): Promise<void> {
     const { logger, serverId, view } = this.options

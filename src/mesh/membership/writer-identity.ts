@@ -209,7 +209,7 @@ export class WriterIdentity {
       return
     }
     if (!this.isVerified || this.hasLostWrites || this.isOwed() || this.isReleased()) return
-    // Voting does not wait for that doubt, whose end may need the retirements and standing reports in the strong store.
+    // Voting does not wait for that doubt, whose end may need the retirements and standing reports in the strong keys.
     if (!this.mayBeNumberedAlready()) this.options.durableState.committer.openNumbering()
     this.startVoting()
   }

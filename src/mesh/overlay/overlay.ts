@@ -43,7 +43,7 @@ export interface OverlayOptions {
   readonly isObserver: (server: string) => boolean
   readonly mayVote: (server: string) => boolean
   readonly voters: () => readonly string[]
-  /** Whether this server cannot finish its start without the strong store. */
+  /** Whether this server cannot finish its start without the strong keys. */
   readonly needsLogToStart: () => boolean
 }
 
@@ -126,7 +126,7 @@ export class Overlay {
     const isLeaving = directory.get(serverId)?.departed === true
     if (!this.plan) {
       // The leader removes a leaving server that lags, and that server must still learn what became of its departure.
-      // Nor can the leader add a replica before its member cell has a number, which may depend on the strong store.
+      // Nor can the leader add a replica before its member cell has a number, which may depend on the strong keys.
       if (!isLeaving && !this.options.needsLogToStart()) return []
       const linked = [...links.links.keys()].filter((server) => !isObserver(server))
       return [...new Set([...voters().filter((voter) => linked.includes(voter)), ...linked])]

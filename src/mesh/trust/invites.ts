@@ -8,7 +8,7 @@ import { stateOfInvite } from './core/rules.js'
 import { fingerprintOf } from './key-ring.js'
 import type { TrustParts } from './trust-parts.js'
 
-/** The most invites in the strong store. At the limit, a new invite removes those that can no longer be used. */
+/** The most invites in the strong keys. At the limit, a new invite removes those that can no longer be used. */
 export const MAX_INVITES = 100
 const ID_BYTES = 6
 

@@ -21,7 +21,7 @@ export interface KeyRingOptions {
   readonly logger: Logger
 }
 
-/** What the strong store keeps instead of a secret. */
+/** What the strong keys hold instead of a secret. */
 export function fingerprintOf(secret: Uint8Array): Uint8Array {
   return proofOf(secret, [Buffer.from('silo-mesh fingerprint 1')])
 }

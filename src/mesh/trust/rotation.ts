@@ -22,7 +22,7 @@ import type { TrustParts } from './trust-parts.js'
 const KEYS_MS = 2_500
 const LOOK_EVERY_MS = 50
 
-/** Draws the next secret. Only its fingerprint goes into the strong store. */
+/** Draws the next secret. Only its fingerprint goes into the strong keys. */
 export function planRotation(parts: TrustParts, without: readonly string[] = []): Plan {
   const { entries, environment, exchange, ring } = parts
   const generation = Math.max(entries.rotation()?.generation ?? 0, ring.generation) + 1
@@ -101,7 +101,7 @@ function requireKnownVoters(parts: TrustParts, removed: readonly string[]): void
 }
 
 /**
- * Resolves when the rotation is in the strong store and this server's disk has taken or refused its secret.
+ * Resolves when the rotation is in the strong keys and this server's disk has taken or refused its secret.
  * @throws TrustChangeRefusedError, and the errors of any strong write
  */
 export async function rotate(parts: TrustParts, options: StrongOptions): Promise<void> {

@@ -23,21 +23,21 @@ export interface SecretExchangeOptions {
 
 /**
  * Who may link after a rotation of the mesh secret, and how the secret spreads (docs/operations/security.md). A server needs the present
- * secret, or a key that the strong store names. A server sends the secret only after it has applied the rotation, and has
+ * secret, or a key that the strong keys name. A server sends the secret only after it has applied the rotation, and has
  * closed the links that it forbids (invariant Y1).
  */
 export class SecretExchange {
   /** The rotation by which the open links were judged. */
   private applied: Rotation | undefined
   private hasApplied = false
-  /** The secrets that each peer has sent, which may be newer than the local strong store. */
+  /** The secrets that each peer has sent, which may be newer than the local strong keys. */
   private readonly offered = new WeakMap<Link, readonly OfGeneration[]>()
   /** Secrets of rotations that this server has proposed, until one has happened. */
   private proposed: OfGeneration[] = []
 
   constructor(private readonly options: SecretExchangeOptions) {}
 
-  /** Whether this server's latest secret is the one that its strong store names. */
+  /** Whether this server's latest secret is the one that its strong keys name. */
   get hasSecret(): boolean {
     this.refresh()
     return this.applied ? this.hasApplied : this.options.ring.generation === 0
@@ -49,7 +49,7 @@ export class SecretExchange {
     const rotation = entries.rotation()
     if (!rotation && ring.generation === 0) return true
     if (isKnownKey(prover.publicKey, entries.binding(serverId), rotation)) return true
-    // A server that has just joined has the secret before it has the strong store.
+    // A server that has just joined has the secret before it has the strong keys.
     const isAhead = ring.generation > (rotation?.generation ?? 0)
     if ((this.hasSecret || isAhead) && ring.provesLatest(prover, rotationProofs)) return true
     return isAhead && this.isKnownInLog(serverId, prover)
@@ -87,7 +87,7 @@ export class SecretExchange {
     this.refresh()
   }
 
-  /** Acts on what the strong store says now. */
+  /** Acts on what the strong keys say now. */
   refresh(): void {
     const { entries, links, logger, ring } = this.options
     const rotation = entries.rotation()

@@ -15,7 +15,7 @@ import {
   type ServerRole,
 } from './core/entries.js'
 
-/** Bindings, the rotation and invites, as this server's copy of the strong store has them. */
+/** Bindings, the rotation and invites, as this server's copy of the strong keys has them. */
 export class TrustStore {
   /**
    * A cache keyed by the stored value, so that an unchanged entry yields the same object and is not decoded for every

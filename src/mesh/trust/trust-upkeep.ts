@@ -31,7 +31,7 @@ const LOOKS_WITHOUT_SECRET = 10
 
 /**
  * Binds this server's key to its name. Rotates again when the secret of a rotation does not arrive: the server that drew it
- * has crashed, or the strong store has gone back.
+ * has crashed, or the strong keys have gone back.
  */
 export class TrustUpkeep {
   private timer: Timer | undefined
@@ -72,7 +72,7 @@ export class TrustUpkeep {
       if (canWrite() && canRotate && this.looksWithoutSecret >= LOOKS_WITHOUT_SECRET) await this.rotateAgain()
     } catch (error) {
       const level = error instanceof SiloMeshError ? 'debug' : 'error'
-      logger[level]({ error }, 'the strong store did not accept a key update; retrying')
+      logger[level]({ error }, 'the strong keys did not take an update of trust; retrying')
     }
     this.lookLater()
   }

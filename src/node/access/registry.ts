@@ -3,7 +3,7 @@ import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
-/** What a game's registry needs to mirror the strong store. */
+/** What a game's registry needs to mirror the strong keys. */
 export interface RegistryAccess extends Pick<NodeCore, 'config' | 'environment' | 'freshness'> {
   readonly parts: NodeCore['registry']['parts']
   readonly past: NodeCore['storePast']

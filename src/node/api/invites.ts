@@ -46,7 +46,7 @@ const DAY_MS = 86_400_000
 const LONGEST_TTL_MS = 365 * DAY_MS
 export const MAX_INVITE_USES = 1_000
 
-/** `node.invites`: tokens with which servers join. They are in the strong store, so changes need a majority. */
+/** `node.invites`: tokens with which servers join. They are in the strong keys, so changes need a majority. */
 export class Invites {
   readonly #core: NodeCore
 
@@ -97,7 +97,7 @@ export class Invites {
     return Object.defineProperty({ ...this.#describe(entry), token }, 'token', { enumerable: false })
   }
 
-  /** Lists the invites in this server's copy of the strong store, ordered by expiry time. */
+  /** Lists the invites in this server's copy of the strong keys, ordered by expiry time. */
   list(): Invite[] {
     const invites = [...this.#core.trust.parts.entries.invites().values()].map((entry) =>
       this.#describe(entry),

@@ -21,7 +21,7 @@ const schema = v.strictObject({
   addresses: v.pipe(v.array(v.string()), v.maxLength(MAX_TOKEN_ADDRESSES)),
   /** The public keys of mesh servers. The proof is revealed only to a server with one of these keys. */
   server_keys: v.optional(v.pipe(v.array(bytes), v.maxLength(MAX_TOKEN_ADDRESSES))),
-  /** The invite's secret. The strong store holds its hash, along with the lifetime, uses and role. */
+  /** The invite's secret. The strong keys hold its hash, along with the lifetime, uses and role. */
   proof: v.optional(bytes),
   /** The mesh secret, in place of a proof, for servers that meet only at a backend and have no encrypted channel. */
   secret: v.optional(bytes),

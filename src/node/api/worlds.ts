@@ -37,7 +37,7 @@ export class Worlds {
     return this.#hosted.list()
   }
 
-  /** Lists the other servers that host a world, according to this server's copy of the strong store. */
+  /** Lists the other servers that host a world, according to this server's copy of the strong keys. */
   otherHosts(world: string): string[] {
     return this.#hosted.hosts.others(checkWorldId(world))
   }

@@ -18,7 +18,7 @@ import type { NodeCore } from '../node-core.js'
 import type { OpenParts } from './open-parts.js'
 
 /**
- * Manages a node's keys, tokens and secret rotations. The links need it before the strong store exists, so it reads
+ * Manages a node's keys, tokens and secret rotations. The links need it before the strong keys exist, so it reads
  * the core's fields lazily.
  */
 export class NodeTrust implements LinkTrust {

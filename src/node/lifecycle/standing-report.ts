@@ -1,5 +1,5 @@
 /**
- * A member that stops cleanly leaves its whole version vector in the strong store, where it counts as the member's report on
+ * A member that stops cleanly leaves its whole version vector in the strong keys, where it counts as the member's report on
  * every retirement and every restore (invariant F10, docs/internals/garbage-collection.md). The report also says where its
  * ledger ends and whether it has saves to reconcile, so that an operator's tools can do without the member (F14).
  *

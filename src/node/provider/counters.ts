@@ -11,7 +11,7 @@ import type { MeshNode } from '../mesh-node.js'
 import type { Patience } from './call-options.js'
 
 /**
- * The counters of a provider. A counter has two parts, one in the strong store and one that is gossiped, and its value
+ * The counters of a provider. A counter has two parts, one in the strong keys and one that is gossiped, and its value
  * is their sum. Neither is copied into the other, because a server that is cut off may add to the second at any time.
  */
 export class Counters {
@@ -43,7 +43,7 @@ export class Counters {
   }
 
   /**
-   * A starting server may reach the strong store before it has caught up with the gossiped part, and would then give
+   * A starting server may reach the strong keys before it has caught up with the gossiped part, and would then give
    * earlier numbers again. Returns the patience that is left.
    */
   async #untilLoaded(name: string, patience: Patience): Promise<Patience> {

@@ -14,7 +14,7 @@ const GUARD = 'rollbacks'
 const REMOVED_AT_ONCE = 100
 
 /**
- * The list of rollbacks in the strong store, as of one moment. A rollback exists once it is listed here, so two servers can
+ * The list of rollbacks in the strong keys, as of one moment. A rollback exists once it is listed here, so two servers can
  * never each hold a plan that the other does not know.
  */
 export class PlanIndex {
@@ -41,7 +41,7 @@ export class PlanIndex {
     return [...this.states].map(([id, { isUndone }]) => `${id} ${isUndone}`).join()
   }
 
-  /** @throws ConflictError, OverloadedError, and what a write of the strong store throws */
+  /** @throws ConflictError, OverloadedError, and what a write of strong keys throws */
   async put(id: string, state: PlanState, options: StrongOptions): Promise<void> {
     if (!this.states.has(id) && this.states.size >= MAX_ROLLBACKS)
       throw new OverloadedError(

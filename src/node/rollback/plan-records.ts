@@ -120,7 +120,7 @@ export class PlanRecords {
 }
 
 /**
- * The ids of the rollbacks that have begun within reach, even if the strong store has lost them. Records can only be looked
+ * The ids of the rollbacks that have begun within reach, even if the strong keys have lost them. Records can only be looked
  * up by name, so these are numbered within the day of their plan.
  */
 export function begunRollbacks(node: MeshNode, nowMs: number): string[] {

@@ -6,7 +6,7 @@
  * 1. A mesh and its saves must be on the same side of every restore.
  * 2. A server whose store has proved to differ from that of a server that started earlier admits nobody.
  * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its worlds. The first login chooses it in
- *   the strong store, and then writes the mesh's name into it. A store that has a name and is not chosen therefore
+ *   the strong keys, and then writes the mesh's name into it. A store that has a name and is not chosen therefore
  *   belongs to another mesh, even if that has the same name, as a staging network or a mesh before its wipe may.
  * 4. An operator's choice stands whatever name the store has, but only for the store with its *seal*, a token that the
  *   choice has written into it, and not for that store's original.
@@ -46,7 +46,7 @@ export interface StoreChoice {
 /** What a server knows without asking anybody. */
 export interface LocalFacts extends StoreMemory {
   readonly clusterId: string
-  /** Whether the server has a strong store, or is about to found one. */
+  /** Whether the server has the strong keys, or is about to found them. */
   readonly hasGroup: boolean
   /** Whether the server has never been part of its mesh before this start. */
   readonly isNew: boolean
@@ -141,7 +141,7 @@ function judgeChoice(
   })
 
   if (!isChosen(store.identity, known)) {
-    // The name is read first, so that a peer which has just written it has its choice in the strong store.
+    // The name is read first, so that a peer which has just written it has its choice in the strong keys.
     if (results.mesh === undefined) return 'read-mesh'
     if (results.hasMajority === undefined) return 'ask-majority'
     if (!results.hasMajority && known.isNew) return { kind: 'needs-majority' }

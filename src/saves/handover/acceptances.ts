@@ -78,7 +78,7 @@ export class Acceptances {
     return this.read<string[]>(VOUCHED_KEY) ?? []
   }
 
-  /** @throws NotFoundError, and what a write of the strong store throws */
+  /** @throws NotFoundError, and what a write of strong keys throws */
   async acceptBeforeRestore(options: StrongOptions): Promise<void> {
     await this.store.barrier(options)
     const restore = this.parts.latestRestore()
@@ -92,7 +92,7 @@ export class Acceptances {
   /**
    * Prepares a restore of the whole mesh. It precedes the record of that restore, so that no server knows one without the
    * other. `filled` are the stores that got the saves of a consistent backup. Returns whether there are any, and all of their saves will load.
-   * @throws what a write of the strong store throws
+   * @throws what a write of strong keys throws
    */
   async prepareRestore(
     restore: string,
@@ -143,7 +143,7 @@ export class Acceptances {
     )
   }
 
-  /** @throws OverloadedError, and what a write of the strong store throws */
+  /** @throws OverloadedError, and what a write of strong keys throws */
   async accept(save: CheckpointScope, options: StrongOptions): Promise<void> {
     await this.record(scopeKey(save), options)
   }
@@ -245,7 +245,7 @@ export class Acceptances {
   }
 
   /**
-   * Writes this server's cutoff to the strong store. After a failure, the next change of the decision or check of a
+   * Writes this server's cutoff to the strong keys. After a failure, the next change of the decision or check of a
    * save tries again.
    */
   private publishCutoff(): void {

@@ -39,7 +39,7 @@ export interface MeshHoldParts {
   readonly linkTo: (server: string) => PeerLink | undefined
   /** The worlds that this server does not host, by a server that does. */
   readonly worldsElsewhere: () => ReadonlyMap<string, string>
-  /** Resolves when this server's journal has all that these servers and the strong store hold. */
+  /** Resolves when this server's journal has all that these servers and the strong keys hold. */
   readonly catchUp: (servers: readonly string[], timeoutMs: number) => Promise<void>
   /** @throws unless this server knows its mesh and may write */
   readonly requireReady: () => void
@@ -51,7 +51,7 @@ interface Attempt {
   /** The servers that have linked during the hold. */
   readonly late: Set<string>
   held?: readonly Pick<Participation, 'held' | 'server'>[]
-  /** The stopped members that had left a report of their writes in the strong store before the hold. */
+  /** The stopped members that had left a report of their writes in the strong keys before the hold. */
   readonly stopped: Map<string, StoppedMember & { readonly isCopied: boolean }>
   lag?: string
 }

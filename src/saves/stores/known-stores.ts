@@ -1,5 +1,5 @@
 /**
- * The mesh's memory of the stores that hold its saves, in the strong store:
+ * The mesh's memory of the stores that hold its saves, in the strong keys:
  *
  *     save-store/use/<server>/<player or world>/<store and place>   a `StoreUse`, as JSON
  *     save-store/restored/<lineage>                                 the identities that the latest restore has given, a line each
@@ -38,7 +38,7 @@ import {
 } from '../core/store-uses.js'
 
 /**
- * A link's hello names this feature to tell a new server that its logins must wait for the strong store, which refuses
+ * A link's hello names this feature to tell a new server that its logins must wait for the strong keys, which refuse
  * some stores.
  */
 export const REPLACED_STORES_FEATURE = 'replaced-stores'
@@ -68,7 +68,7 @@ export interface KnownStoresParts {
   readonly replica: () => string
   readonly instanceId: string
   readonly hasLeft: (use: Pick<StoreUse, 'replica' | 'serverId'>) => boolean
-  /** Whether this server has a strong store to write to. */
+  /** Whether this server can write strong keys. */
   readonly canWrite: () => boolean
   readonly isStopping: () => boolean
   /** Whether this server's directory was restored as a rehearsal. */

@@ -31,9 +31,9 @@ const MAJORITY_MS = 1_000
 
 export interface AdmissionParts extends ComparisonParts {
   readonly clusterId: string
-  /** Whether this server has a strong store, or is about to found one. */
+  /** Whether this server has the strong keys, or is about to found them. */
   readonly expectsGroup: () => boolean
-  /** Whether this server has a strong store to write to. */
+  /** Whether this server can write strong keys. */
   readonly canWrite: () => boolean
   /** Whether this server has never been part of its mesh before this start. */
   readonly isNew: boolean

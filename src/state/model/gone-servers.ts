@@ -3,7 +3,7 @@ import type { Delta } from './cell.js'
 import { isUpTo } from './fold.js'
 
 /**
- * The servers that are gone for good, according to the strong store. All partitions of a server share one instance.
+ * The servers that are gone for good, according to the strong keys. All partitions of a server share one instance.
  */
 export class GoneServers {
   /**

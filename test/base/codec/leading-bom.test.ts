@@ -28,6 +28,6 @@ t.test('a string keeps its leading U+FEFF, and the rest of the message is decode
   )
 })
 
-t.test('an id in the strong store keeps it too', async (t) => {
+t.test('an id in the strong keys hold it too', async (t) => {
   t.equal(text(new TextEncoder().encode('\ufeffchest')), '\ufeffchest')
 })

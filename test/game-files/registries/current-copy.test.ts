@@ -1,4 +1,4 @@
-/** A copy of the strong store that has been current fills a table after a restart, also if it was begun anew in between. */
+/** A copy of the strong keys that has been current fills a table after a restart, also if it was begun anew in between. */
 import t from 'tap'
 import { type Anchor, MemoryBackend, type MeshNode, SyncAwareAnchorRegistry } from '../../../src/index.js'
 import { strongStoreAccess } from '../../../src/node/access/strong-store.js'

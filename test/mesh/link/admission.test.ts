@@ -50,7 +50,7 @@ t.test('only a server that is up to date tells a newcomer that its name is taken
   t.equal(
     await answer({ nameOwner: () => owner, refreshNames }),
     undefined,
-    'it first reads the strong store',
+    'it first reads the strong keys',
   )
 })
 

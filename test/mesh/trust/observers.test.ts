@@ -42,7 +42,7 @@ t.test('an observer reads, writes nothing, and counts in no level', async (t) =>
 t.test('the others refuse what an observer writes', async (t) => {
   const { a, mesh, o } = await withObserver(t, false)
   await t.rejects(mesh.passUntil(o.invites.create()))
-  t.ok(mesh.hasLogged(/^a: link closed.*an observer neither borrows nor changes the strong store/))
+  t.ok(mesh.hasLogged(/^a: link closed.*an observer neither borrows nor changes the strong keys/))
   o.storage('vault').deposit(ITEM, 100)
   await mesh.pass(20_000)
   t.ok(mesh.hasLogged(/^b: link closed.*an observer writes only its member cell/))

@@ -21,7 +21,7 @@ async function network(t: Test) {
   return { hub, mesh, start, until, zone }
 }
 
-t.test('the strong store does not go back at a restart, and reports nothing twice', async (t) => {
+t.test('the strong keys do not go back at a restart, and report nothing twice', async (t) => {
   const { mesh, start, until, zone } = await network(t)
   const { id } = await until(zone.node.anchors.create({ storage: 'vault', ...at(1) }))
   await until(zone.node.anchors.create({ storage: 'vault', ...at(2) }))

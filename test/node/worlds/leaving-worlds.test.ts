@@ -86,7 +86,7 @@ async function afterAFailedDeparture(t: Test) {
   await mesh.passUntil(other.stop({ keepRights: true }))
   t.match((await mesh.passUntil(failed.stop({ depart: true }))).notLeft, /nether is not handed over/)
   const back = await mesh.ready('back', HOST)
-  // A member's copy of the strong store lags for some seconds after its start.
+  // A member's copy of the strong keys lags for some seconds after its start.
   await mesh.pass(6_000)
   return { back, mesh }
 }

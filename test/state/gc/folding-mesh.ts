@@ -231,7 +231,7 @@ export class World {
     this.tell(at)
   }
 
-  /** What the strong store says, which a server applies before anything else. */
+  /** What the strong keys say, which a server applies before anything else. */
   tell({ partition }: Node): void {
     partition.folds.gone = this.gone
     for (const last of this.gone.retired.values()) partition.forgetRetired(last)

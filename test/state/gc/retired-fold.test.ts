@@ -9,7 +9,7 @@ import { generator } from '../../items/withdrawals/core/model.js'
 import { nonEmpty } from '../../non-empty.js'
 import { ITEMS, Node, SERVERS, World } from './folding-mesh.js'
 
-/** What the strong store says of a server that is gone for good. */
+/** What the strong keys say of a server that is gone for good. */
 interface Retirement {
   readonly last: string
   successor: string

@@ -31,7 +31,7 @@ const UPPER_CASE = /^"([0-9_]*[A-Z][A-Z0-9_]*)"$/
 const LOWER_CASE = /^[0-9_]*[a-z][a-z0-9_]*$/
 
 /**
- * The renames of the mesh as this server knows them. The strong store ensures that an id has at most one new id, and
+ * The renames of the mesh as this server knows them. The strong keys ensure that an id has at most one new id, and
  * that no new id is itself renamed. A rename keeps the item's data.
  *
  * A mesh may also merge upper-case ids, which acts as a rename of every id like `DIAMOND_SWORD` in one namespace to its
@@ -55,7 +55,7 @@ export class RenamedIds implements ItemNames {
     return !this.areCurrent && !this.isEmpty
   }
 
-  /** Says whether the copy of the strong store from which the renames are read is known to be current. */
+  /** Says whether the copy of the strong keys from which the renames are read is known to be current. */
   setCurrent(areCurrent: boolean): void {
     this.areCurrent = areCurrent
     if (!this.isEmpty) this.revision += 1

@@ -22,7 +22,7 @@ export interface LastingServers {
   isDisposable(server: string): boolean
   /** It has a disk, and is not disposable. */
   isLasting(server: string): boolean
-  /** It is lasting, and its name is in the strong store, so it has not merely joined on one side of a split. */
+  /** It is lasting, and its name is in the strong keys, so it has not merely joined on one side of a split. */
   countsAsLasting(server: string): boolean
 }
 

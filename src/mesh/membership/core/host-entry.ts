@@ -14,7 +14,7 @@ export interface HeldRow {
   readonly number: number
 }
 
-/** The strong store's record of whether a server hosts a world. */
+/** The strong key that records whether a server hosts a world. */
 export type HostEntry =
   | { readonly state: 'hosts' }
   /** The server wants to drop the world. Another host must first hold every write that `rows` lists. */
@@ -22,7 +22,7 @@ export type HostEntry =
   /** The server `to` holds all those writes on disk, so the world may be dropped. */
   | { readonly state: 'left'; readonly to: string }
 
-/** Most replicas of one world that an entry can name: it still fits into a value of the strong store. */
+/** Most replicas of one world that an entry can name: it still fits into the value of a strong key. */
 export const MAX_HELD_ROWS = 600
 
 export function encodeHostEntry(entry: HostEntry): Uint8Array {

@@ -14,7 +14,7 @@ import { MAX_PARTITION_LENGTH, MAX_REPLICA_LENGTH } from '../../../state/model/l
 import type { HeldRow } from './host-entry.js'
 
 /**
- * The strong store's record of a permanently removed server. It passes through three phases:
+ * The record, in the strong keys, of a permanently removed server. It passes through three phases:
  * - 'fenced': the server's new writes are refused, and each member reports which of its writes it holds.
  * - 'taken': the final sequence numbers and the successors are fixed.
  * - 'over': the server's cells have been removed everywhere.
@@ -85,7 +85,7 @@ export interface HeldPortion {
   readonly released?: ReplicaId | undefined
 }
 
-/** The strong store's record of a member that uses standing reports. */
+/** The record, in the strong keys, of a member that uses standing reports. */
 export interface Standing {
   /** The run that may leave the next report. A report that an earlier run has sent, or a copy, fails to compare. */
   readonly replica: ReplicaId
@@ -260,7 +260,7 @@ function replicaFromWire(value: WireValue | undefined): ReplicaId {
   return replica
 }
 
-/** A record may be larger than a value of the strong store, which then has it in parts. */
+/** A record may be larger than the value of a strong key, and is then stored in parts. */
 function encodeValue(tuple: WireTuple): Uint8Array {
   return encodeMessage(tuple, Number.POSITIVE_INFINITY)
 }

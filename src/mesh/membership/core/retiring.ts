@@ -76,7 +76,7 @@ export interface Heir {
 type Report = readonly [member: string, report: Holding]
 
 /**
- * The pure core of retirement: it derives this server's next step from the retirement entries in the strong store
+ * The pure core of retirement: it derives this server's next step from the retirement entries in the strong keys
  * (docs/internals/garbage-collection.md). All servers read the same entries, and a step is written with a
  * compare-and-set on the entries that it was derived from (invariants F6, F7).
  */

@@ -9,7 +9,7 @@ import { numberIn } from './retiring.js'
 /** A member whose report stands, and says how its run has ended. */
 export interface StoppedMember extends Closing {
   readonly report: Holding
-  /** The revision of the report in the strong store. Two reads that find the same one show that it has stood in between. */
+  /** The revision of the report in the strong keys. Two reads that find the same one show that it has stood in between. */
   readonly revision: number
 }
 

@@ -19,7 +19,7 @@ export interface Binding {
   readonly isOnlyInvited?: boolean
 }
 
-/** The last rotation of the mesh secret. The secret itself is never in the strong store. */
+/** The last rotation of the mesh secret. The secret itself is never in the strong keys. */
 export interface Rotation {
   /** Counts rotations, starting at 1. */
   readonly generation: number

@@ -30,7 +30,7 @@ export interface PlanState {
   readonly ended: readonly (readonly [world: string, how: 'done' | 'short'])[]
   /** The replicas that have begun a run, and whose writes may not have reached a majority. */
   readonly actors: readonly { readonly replica: ReplicaId; readonly worlds: readonly string[] }[]
-  /** Set if the strong store has lost a part of this state, so that any replica may be among the actors. */
+  /** Set if the strong keys have lost a part of this state, so that any replica may be among the actors. */
   readonly wasLost?: boolean
   /** Set once later plans have covered all that a partial one left out. */
   readonly isSupplemented?: boolean

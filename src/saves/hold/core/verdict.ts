@@ -1,7 +1,7 @@
 /**
  * Decides whether a backup is consistent, from what each server has answered to its *hold*, the pause of all moves and
  * saves. A cleanly stopped server cannot answer, but may have left a *standing report* of its writes in the strong
- * store.
+ * keys.
  */
 
 import { firstFew } from '../../../base/util/first-few.js'

@@ -13,7 +13,7 @@ import {
 import { fencedEntry, Retiring, type SeenMember } from '../../../../src/mesh/membership/core/retiring.js'
 import { isUpTo } from '../../../../src/state/model/fold.js'
 
-/** Servers with what they hold, and a strong store that takes one change at a time. Each acts by what `Retiring` says. */
+/** Servers with what they hold, and strong keys that take one change at a time. Each acts by what `Retiring` says. */
 class Story {
   readonly entries = new Map<string, Retirement>()
   readonly holdings = new Map<string, Map<string, Holding>>()
