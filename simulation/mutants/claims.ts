@@ -10,6 +10,7 @@ import type { Mutant } from './mutant.js'
 
 /** The private members that the mutants replace or read. */
 interface Internals {
+  readonly parts: SaveParts
   readonly session: SessionDriver
   claimable(): SaveMark | undefined
   secure(): Promise<void>
@@ -24,6 +25,17 @@ interface SnapshotsInternals {
 
 const internals = ClosedClaim.prototype as unknown as Internals
 const common = { invariant: 'U21', alsoInvariants: ['U2'], workload: 'logins', withinSeeds: 120 } as const
+
+/** Lets a login decide about its claim with some parts replaced. */
+function misinformed(falsehoods: object): Mutant['apply'] {
+  return (run) =>
+    run.override(internals, 'claimable', (claimable) => {
+      return function (this: Internals) {
+        const parts = Object.create(this.parts, Object.getOwnPropertyDescriptors(falsehoods))
+        return claimable.call(Object.create(this, { parts: { value: parts } }))
+      }
+    })
+}
 
 /** Logins that claim a closed save without one of the conditions for that. */
 export const claimMutants: readonly Mutant[] = [
@@ -46,6 +58,11 @@ export const claimMutants: readonly Mutant[] = [
         }
       })
     },
+  },
+  {
+    ...common,
+    name: 'a-claim-precedes-the-reconciliation',
+    apply: misinformed({ log: { isUnreconciled: () => false } }),
   },
   {
     ...common,

@@ -9,6 +9,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-beat-acknowledges-before-its-write': 4,
   'a-blocked-machine-is-dealt-its-share-for-ever': 3,
   'a-claim-is-forgotten-although-giving-it-back-has-failed': 35,
+  'a-claim-precedes-the-reconciliation': 78,
   'a-closed-link-is-taken-for-a-crash': 6,
   'a-command-whose-answer-was-lost-takes-effect-again': 9,
   'a-compensation-is-told-once': 6,
