@@ -59,7 +59,6 @@ t.test('a URL of PostgreSQL protects a backend and saves alike', async (t) => {
         'sslmode=require',
         'sslmode=verify-ca',
         'sslmode=verify-full&sslrootcert=',
-        'sslmode=disable&ssl=',
         'ssl=true',
         'ssl-mode=REQUIRED',
       ],
@@ -143,6 +142,10 @@ t.test('every role refuses an empty parameter about TLS that could have asked fo
   for (const url of [
     'mariadb://db/game?ssl=&sslVerifyCert=false',
     'mariadb://db/game?ssl-mode=REQUIRED&ssl-ca=',
+    'mariadb://db/game?ssl-mode=VERIFY_CA&ssl-ca=',
+    'mariadb://db/game?ssl-ca=ca.pem&ssl-mode=',
+    'mariadb://db/game?useSSL=false&ssl-mode=',
+    'postgres://db/game?sslmode=disable&ssl=',
     'postgres://db/game?uselibpqcompat=true&sslmode=require&sslrootcert=',
   ])
     t.throws(() => readSavesUrl(url, 'a file'), /is empty/, url)

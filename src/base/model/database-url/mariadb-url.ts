@@ -47,6 +47,10 @@ export function isAboutMariadbTls({ key }: Parameter): boolean {
   return SWITCHES.has(key) || CHECKS.has(key) || FILES.has(key) || key === NAME_WAIVER
 }
 
+export function isMariadbTlsFile({ key }: Parameter): boolean {
+  return FILES.has(key)
+}
+
 export function mariadbTlsOf(url: string): MariadbTls {
   const parameters = parametersOf(url).filter(({ value }) => value !== '')
   const files = filesOf(parameters)

@@ -45,19 +45,23 @@ export interface PostgresTls {
 
 const isSwitch = ({ key }: Parameter) => SWITCHES.includes(key)
 const isSystemRoot = ({ name, value }: Parameter) => name === 'sslrootcert' && value === 'system'
-const isFile = ({ name }: Parameter) => Object.hasOwn(FILES, name)
+export const isPostgresTlsFile = ({ name }: Parameter) => Object.hasOwn(FILES, name)
 
 /** Whether `postgresTlsOf` reads the parameter. */
 export function isAboutPostgresTls(parameter: Parameter): boolean {
   return (
-    isSwitch(parameter) || isFile(parameter) || ['uselibpqcompat', 'channelbinding'].includes(parameter.key)
+    isSwitch(parameter) ||
+    isPostgresTlsFile(parameter) ||
+    ['uselibpqcompat', 'channelbinding'].includes(parameter.key)
   )
 }
 
 export function postgresTlsOf(url: string): PostgresTls {
   const parameters = parametersOf(url)
   const lastOf = (key: string) => parameters.findLast((each) => each.key === key)?.value
-  const paths = parameters.filter((each) => isFile(each) && each.value !== '' && !isSystemRoot(each))
+  const paths = parameters.filter(
+    (each) => isPostgresTlsFile(each) && each.value !== '' && !isSystemRoot(each),
+  )
   const binding = lastOf('channelbinding') ?? 'disable'
   const hasMode = lastOf('sslmode') !== undefined
   const isImplied =
@@ -91,7 +95,7 @@ export function urlForPg(url: string): string {
   // Node trusts the public authorities by default, and `pg` would look for a file named `system`.
   const rest = withoutParameters(
     url,
-    (each) => isSystemRoot(each) || (isAboutPostgresTls(each) && !isFile(each)),
+    (each) => isSystemRoot(each) || (isAboutPostgresTls(each) && !isPostgresTlsFile(each)),
   )
   if (tls.mode === undefined) return rest
   if (tls.mode === 'off') return withMode(rest, 'off')

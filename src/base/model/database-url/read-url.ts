@@ -1,15 +1,24 @@
 /** Reads the URL of a database for backends, saves and backups alike. No message repeats the URL, which may hold a password. */
 import { ConfigError } from '../errors.js'
-import { isAboutMariadbTls, mariadbTlsOf } from './mariadb-url.js'
+import { isAboutMariadbTls, isMariadbTlsFile, mariadbTlsOf } from './mariadb-url.js'
 import { type Parameter, parametersOf, withoutParameters } from './parameters.js'
-import { isAboutPostgresTls, postgresTlsOf } from './postgres-url.js'
-import { verifies } from './tls-modes.js'
+import { isAboutPostgresTls, isPostgresTlsFile, postgresTlsOf } from './postgres-url.js'
 
 /** The parameters with which the clients take a host or a socket, in place of one before the path. */
 const PLACES = { postgres: ['host'], mariadb: ['host', 'socketPath'] }
 const TLS_READERS = [
-  { schemes: /^(mariadb|mysql):/, isAboutTls: isAboutMariadbTls, tlsOf: mariadbTlsOf },
-  { schemes: /^(postgres|postgresql|pg|socket):/, isAboutTls: isAboutPostgresTls, tlsOf: postgresTlsOf },
+  {
+    schemes: /^(mariadb|mysql):/,
+    isAboutTls: isAboutMariadbTls,
+    isFile: isMariadbTlsFile,
+    tlsOf: mariadbTlsOf,
+  },
+  {
+    schemes: /^(postgres|postgresql|pg|socket):/,
+    isAboutTls: isAboutPostgresTls,
+    isFile: isPostgresTlsFile,
+    tlsOf: postgresTlsOf,
+  },
 ]
 /** A user without a host, as in `postgres://game@/game?host=/run`. The clients take that, and `URL` does not. */
 const USER_WITHOUT_HOST = /^([^/]*\/\/[^/?#]*@)(?=\/)/
@@ -59,13 +68,14 @@ export function readDatabaseUrl(text: string, rules: UrlRules): URL {
   return url
 }
 
-/** An unset variable must not weaken TLS. Templates leave empty parameters beside a mode, which is harmless if that is off or verifies. */
+/** An unset variable must not weaken TLS. Templates leave the names of files empty, which is harmless if TLS is off or verified in full. */
 function emptyTlsParameterOf(text: string, scheme: string): Parameter | undefined {
   const reader = TLS_READERS.find(({ schemes }) => schemes.test(scheme))
   if (!reader) return undefined
   const isEmpty = (parameter: Parameter) => parameter.value === '' && reader.isAboutTls(parameter)
   const { mode } = reader.tlsOf(withoutParameters(text, isEmpty))
-  return mode === 'off' || verifies(mode) ? undefined : parametersOf(text).find(isEmpty)
+  const needsNoFile = mode === 'off' || mode === 'verify-full'
+  return parametersOf(text).find((each) => isEmpty(each) && !(needsNoFile && reader.isFile(each)))
 }
 
 function namesPlaceOtherwise({ pathname, protocol, searchParams }: URL, places: UrlRules['places']): boolean {
