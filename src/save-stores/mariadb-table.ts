@@ -46,14 +46,14 @@ export class MariadbSaveTable {
     // Either lock sees the latest commit, whatever the isolation level. A read-only server refuses the first.
     const lock = needsPrimary ? 'FOR UPDATE' : 'LOCK IN SHARE MODE'
     const [row] = await this.run(signal, (execute, hint) =>
-      execute<[Buffer, Buffer | null][]>(
+      execute<[Buffer | null, Buffer | null][]>(
         `SELECT state, mark FROM ${this.name} ${hint} WHERE id = ? ${lock}`,
         [id],
       ),
     )
     if (!row) return undefined
     const [state, mark] = row
-    return { bytes: state, mark: mark?.toString() ?? null }
+    return { bytes: state ?? Buffer.alloc(0), mark: mark?.toString() ?? null }
   }
 
   async presentAmong(ids: readonly string[], signal: AbortSignal): Promise<string[]> {

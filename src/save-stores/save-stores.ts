@@ -212,6 +212,8 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
       requireKnownOptions('delete', options, { from: true, signal: true })
       const from = checkFrom('delete', options)
       const signal = signalOf(options)
+      // A copy that arrived after the next login with this id would pass for one of the new save.
+      await earlier.awaitWaiting(signal)
       const wasThere = await deleteSave(
         slotWith(id, [...(from ? [from] : []), ...formerStoresOf(id)]),
         signal,
@@ -237,8 +239,10 @@ export function probedOf(stores: ArchivingSaveStores): ProbedStore | undefined {
 
 /** Returns how a login claims this very store's save. A game that has wrapped the store is never bypassed. */
 export function claimOf(store: SwappingStore): ClaimSave | undefined {
-  const { claim, original } = CLAIMS.get(store) ?? {}
-  return store.read === original?.read && store.write === original.write ? claim : undefined
+  const made = CLAIMS.get(store)
+  return made && store.read === made.original.read && store.write === made.original.write
+    ? made.claim
+    : undefined
 }
 
 /** A claim that succeeds has found the identity that it expects. */

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
+import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { remember } from '../../base/util/remember.js'
 import { strictJson } from '../../base/util/strict-json.js'
@@ -123,14 +124,20 @@ export class EarlierSaves {
     }
   }
 
+  /** Resolves when the copies that have been asked for are kept or have failed, or when the signal fires. */
+  awaitWaiting(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const unlisten = onAbort(signal, resolve)
+      void Promise.resolve(this.writer?.settled).then(unlisten).then(resolve)
+    })
+  }
+
   /**
    * Removes all copies of a save. A store without `keepEarlier` needs no privileges for them, so there a denial is only
    * a warning.
    */
   async remove(id: string, signal: AbortSignal): Promise<void> {
     this.playingSinceMs.delete(id)
-    // A copy that arrived after the next login with this id would pass for one of the new save.
-    await this.writer?.settled
     await this.history.clear(id, signal).catch((error: unknown) => {
       if (this.retention || !(error instanceof ShelfDeniedError)) throw error
       this.warn(`If keepEarlier has ever been used, the earlier saves of ${id} remain`, error)

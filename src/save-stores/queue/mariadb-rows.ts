@@ -94,14 +94,17 @@ export class MariadbRows {
   ): Promise<Outcome<RawSave | undefined>[]> {
     const values = padded(ids, ids[0]!)
     const rows = await this.table.run(signal, (execute, hint) =>
-      execute<[Buffer, Buffer, Buffer | null][]>(
+      execute<[Buffer, Buffer | null, Buffer | null][]>(
         `SELECT id, state, mark FROM ${this.table.name} ${hint} WHERE id IN (${values.map(() => '?')}) FOR UPDATE ${NOWAIT}`,
         values,
         { waits: false },
       ),
     )
     const found = new Map(
-      rows.map(([id, bytes, mark]) => [id.toString(), { bytes, mark: mark?.toString() ?? null }]),
+      rows.map(([id, bytes, mark]) => [
+        id.toString(),
+        { bytes: bytes ?? Buffer.alloc(0), mark: mark?.toString() ?? null },
+      ]),
     )
     return ids.map((id) => ({ result: found.get(id) }))
   }
@@ -114,10 +117,10 @@ export class MariadbRows {
     try {
       const rows = await table.run(signal, (execute, hint) => {
         const { sql, values } = claimOf({ name: table.name, hint, rows: claims }, recordsTable!)
-        return execute<[Buffer, Buffer][]>(sql, values, { waits: false })
+        return execute<[Buffer, Buffer | null][]>(sql, values, { waits: false })
       })
       // Bytes that are not UTF-8 must fail as JSON, and not turn into other characters.
-      const states = new Map(rows.map(([id, bytes]) => [id.toString(), decodeText(bytes) ?? '']))
+      const states = new Map(rows.map(([id, bytes]) => [id.toString(), (bytes && decodeText(bytes)) ?? '']))
       return claims.map(({ id }) => ({ result: states.get(id) }))
     } catch (error) {
       if ((error as { errno?: number })?.errno !== SYNTAX_ERROR) return classifyBatchError(error)

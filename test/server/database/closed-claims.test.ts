@@ -74,6 +74,18 @@ async function check(t: Test, server: string) {
     t.same([await row(), lobby.node.saves.unreconciled()], [newest, []])
   })
 
+  await t.test('takes a state of NULL for damaged, and loads it once it is repaired', async (t) => {
+    const { mine, row, url } = await afterLogout(t, server)
+    const before = await row()
+    const change = server === SHARED_URL ? 'alter state drop not null' : 'modify state longblob null'
+    await query(url, `alter table player_saves ${change}`)
+    await query(url, 'update player_saves set state = null')
+    for (const attempt of ['claim', 'read'])
+      await t.rejects(mine.logIn('ann'), { code: 'SAVE_DAMAGED' }, attempt)
+    await query(url, `update player_saves set state = '${before.state}'`)
+    t.same((await mine.logIn('ann')).state.bag, { 'minecraft:gem': 64 })
+  })
+
   await t.test('leaves the save of a later version of the game as it is', async (t) => {
     const { mine, row } = await afterLogout(t, server, 2)
     const before = await row()
@@ -84,13 +96,3 @@ async function check(t: Test, server: string) {
 
 t.test('a claim on PostgreSQL', { skip: withoutPostgres }, (t) => check(t, SHARED_URL))
 t.test('a claim on MariaDB', { skip: withoutMaria }, (t) => check(t, MARIADB_URL))
-
-t.test('a state of NULL is damaged, and loads once it is repaired', { skip: withoutPostgres }, async (t) => {
-  const { mine, row, url } = await afterLogout(t, SHARED_URL)
-  const before = await row()
-  await query(url, 'alter table player_saves alter state drop not null')
-  await query(url, 'update player_saves set state = null')
-  await t.rejects(mine.logIn('ann'), { code: 'SAVE_DAMAGED' })
-  await query(url, `update player_saves set state = '${before.state}'`)
-  t.same((await mine.logIn('ann')).state.bag, { 'minecraft:gem': 64 })
-})

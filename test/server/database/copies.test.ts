@@ -291,3 +291,17 @@ t.test(
     t.same(await server.players.earlier('zed'), [])
   },
 )
+
+t.test('a deletion that is aborted or refused while copies wait leaves the earlier saves', async (t) => {
+  const { root, start } = site(t)
+  const server = await start('lobby', { saves: join(root, 'saves') })
+  const all = await Promise.all(Array.from({ length: 50 }, (_, at) => server.logIn(`player-${at}`)))
+  await Promise.all(all.map(({ session }) => session.close()))
+  const abort = new AbortController()
+  const deleting = server.players.delete('player-0', { signal: abort.signal })
+  abort.abort()
+  await t.rejects(deleting, { name: 'AbortError' })
+  await server.logIn('player-0')
+  await t.rejects(server.players.delete('player-0'), { code: 'SAVE_IN_USE' })
+  t.equal((await server.players.earlier('player-0')).length, 1)
+})

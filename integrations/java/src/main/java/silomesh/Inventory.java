@@ -39,8 +39,8 @@ public interface Inventory extends ItemContainer {
      * Returns a future that completes, on any thread, once the items and the stamp as they are now are on disk. The future
      * must fail if that save does. A session calls it only when it begins or is closed, unless it is to {@link SessionBuilder#saveAlone}.
      *
-     * <p>A player who has just logged in can be saved at once. For a chest, wait for the engine's next save of it. A chunk that is
-     * written ahead of the autosave has items that the players' saves still have too, which a crash would double.
+     * <p>A player who has just logged in can be saved at once. For a chest, wait for the next autosave, or for the save at its
+     * unload. A chunk that is written ahead of the autosave has items that the players' saves still have too, which a crash would double.
      */
     CompletableFuture<?> save();
 }
