@@ -16,7 +16,7 @@ interface Save {
 const scope = { player: 'bob' }
 
 /** Three servers, and the steps of a game that follows the manual. */
-async function network(t: Test) {
+async function network(t: Test, options = {}) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
   const [a, b, c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
@@ -25,7 +25,7 @@ async function network(t: Test) {
 
   async function open(node: MeshNode, { held, ...stamp }: Save, more = {}): Promise<Json> {
     for (let counted = {}; ; await mesh.pass(20)) {
-      const result = await call(node, { op: 'saves.open', scope, ...stamp, ...counted, ...more })
+      const result = await call(node, { op: 'saves.open', scope, ...stamp, ...counted, ...options, ...more })
       if (!result.pending) return result
       if (result.count) counted = { held: result.count.map(({ key }: Json) => ({ key, amount: held })) }
     }
@@ -172,4 +172,28 @@ t.test('a checkpoint that a later commit has replaced is corrected if the game c
       { item: 'minecraft:ore', withdrawn: 2n },
     ],
   })
+})
+
+for (const op of ['insert', 'take'] as const)
+  for (const awayMs of [0, 60_000, 400_000])
+    t.test(`a move (${op}) that was undone ${awayMs} ms later does not count against a backup`, async (t) => {
+      const { a, load, login, logout, mesh, moved, open, stock } = await network(t)
+      a.storage('vault').deposit('gem', 64)
+      const disk = await login(a, { held: 64 })
+      await moved(a, await load(a, disk), op)
+      await mesh.pass(awayMs)
+      const backup = await login(a, disk)
+      await logout(a, await login(a, backup))
+      t.match(await open(a, backup), { corrections: [], outdated: undefined })
+      t.equal(await stock(), 64)
+    })
+
+t.test('a deposit that has become a correction is not taken from a backup again', async (t) => {
+  const { a, load, login, logout, moved } = await network(t, { withholdUnsaved: false })
+  const disk = await login(a, { held: 128 })
+  await moved(a, await load(a, disk), 'insert')
+  t.ok(a.storage('vault').tryWithdraw('gem', 64))
+  const backup = await login(a, disk)
+  await logout(a, await login(a, backup))
+  t.strictSame([backup.held, (await login(a, backup)).held], [64, 64])
 })

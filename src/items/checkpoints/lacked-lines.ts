@@ -1,6 +1,6 @@
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
-import { type LineJudge, type MoveLine, type NetMove, netMoves } from './core/lacked-moves.js'
+import { type LineJudge, type MoveLine, type NetMove, netMoves, placeUndos } from './core/lacked-moves.js'
 
 export interface OutdatedSave {
   readonly checkpoint: MarkFacts
@@ -24,7 +24,7 @@ export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave
   const { checkpoint, lacks, owner, sinceMs } = save
   const matters = ({ serverId }: { readonly serverId: string }) => !save.staysOnOwner || serverId === owner
   const read = await parts.linesSince(checkpoint, sinceMs)
-  const all = read.lines.filter(matters)
+  const all = placeUndos(read.lines.filter(matters))
   const unordered = all.filter((line) => line.mayFollow && lacks(line) === undefined)
   const doubts = read.doubts.filter(matters).map(({ message }) => message)
   for (const server of new Set(unordered.map(({ serverId }) => serverId)))

@@ -13,16 +13,19 @@ const MAX_NAME_LENGTH = 80
 
 export type MoveLine = StoredLine & { readonly serverId: string }
 
+/** A line `mayFollow` the time from which the ledgers were read, unless its mark or the clocks rule that out. */
+export type ScopeLine = MoveLine & { readonly mayFollow: boolean }
+
 /** What the ledgers of all servers have of one scope since a time. */
 export interface ScopeLines {
-  /** The lines that have changed a storage, oldest first. A line `mayFollow` that time unless the clocks rule it out. */
-  readonly lines: readonly (MoveLine & { readonly mayFollow: boolean })[]
+  /** The lines that have changed a storage, oldest first. */
+  readonly lines: readonly ScopeLine[]
   /** Why lines of a server may be missing. */
   readonly doubts: readonly { readonly serverId: string; readonly message: string }[]
 }
 
 /** Whether a save lacks a move, or undefined if the line does not tell. */
-export type LineJudge = (line: MoveLine) => boolean | undefined
+export type LineJudge = (line: ScopeLine) => boolean | undefined
 
 /** What the storages have gained of one item from a save, or lost to it if negative. */
 export interface NetMove {
@@ -42,20 +45,44 @@ export interface TakeBack {
 
 interface SessionSave {
   readonly checkpoint: MarkFacts
+  readonly owner: string
   readonly position: number
   readonly line: string
   readonly number: number
 }
 
 /**
- * A session begins level with all earlier ones. One with the same number has begun from the same save, so its moves are lacked too.
+ * Gives each undo the marks and the place of its original. Loading a save drops the later marks before it undoes their moves, so
+ * the undo's own line names the session of the loaded save.
+ */
+export function placeUndos(lines: readonly ScopeLine[]): ScopeLine[] {
+  const idOf = ({ place, serverId }: MoveLine) => `${serverId} ${place!.line} ${place!.operation}`
+  const originals = new Map(
+    lines.filter(({ place, undoes }) => place && !undoes).map((line) => [idOf(line), line]),
+  )
+  return lines.map((line) => {
+    const original = line.undoes && line.place && originals.get(idOf(line))
+    return original ? { ...line, marks: original.marks!, place: original.place } : line
+  })
+}
+
+/**
+ * A session begins level with all earlier ones. One with the same number has begun from the same save, so its moves are lacked too,
+ * unless the save's own server has reconciled them before it began the save's session.
  * No save knows of an undo in its own session, not even a late one that contains the original.
  */
-export function judgeBySession({ checkpoint, line, number, position }: SessionSave): LineJudge {
-  return ({ marks, place, undoes }) => {
+export function judgeBySession({ checkpoint, line, number, owner, position }: SessionSave): LineJudge {
+  return ({ marks, mayFollow, place, serverId, undoes }) => {
     if (place?.line !== line) return undefined
-    if (marks?.[0] !== checkpoint.text) return place.session >= number
-    return undoes !== undefined || place.operation >= position
+    if (marks?.[0] === checkpoint.text) return undoes !== undefined || place.operation >= position
+    if (place.session < number) return false
+    const isEarlier =
+      serverId === owner &&
+      place.operation < position &&
+      parseMark(marks![0])!.facts.madeMs < checkpoint.madeMs
+    if (!isEarlier) return true
+    // A later replica of that name counts its operations and its running time anew.
+    return mayFollow ? undefined : false
   }
 }
 
