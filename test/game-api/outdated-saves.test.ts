@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap'
 import { adminAccess } from '../../src/node/access/admin.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
+import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { gameOf, type Json, move } from './virtual-game.js'
 
@@ -14,6 +15,7 @@ interface Save {
 }
 
 const scope = { player: 'bob' }
+const LIMIT = { timeoutMs: 5_000 }
 
 /** Three servers, and the steps of a game that follows the manual. */
 async function network(t: Test, options = {}) {
@@ -43,7 +45,10 @@ async function network(t: Test, options = {}) {
     return { held, mark, position, number }
   }
   async function moved(node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64): Promise<Save> {
-    const { amount, position } = await call(node, move(op, 'gem', wanted, { session: save.mark }))
+    const { amount, position } = await call(
+      node,
+      move(op, 'gem', wanted, { session: save.mark, by: 'player:bob' }),
+    )
     return { ...save, position, held: save.held + Number(amount) * (op === 'take' ? 1 : -1) }
   }
   const login = async (node: MeshNode, save: Save) => confirm(node, await load(node, save))
@@ -196,4 +201,33 @@ t.test('a deposit that has become a correction is not taken from a backup again'
   const backup = await login(a, disk)
   await logout(a, await login(a, backup))
   t.strictSame([backup.held, (await login(a, backup)).held], [64, 64])
+})
+
+t.test("an operator's rollback in a storage of the lacked moves refuses the save", async (t) => {
+  const { a, c, login, logout, mesh, open, saved, stock } = await network(t)
+  await mesh.pass(20_000)
+  const backup = await logout(a, await login(a, { held: 64 }))
+  await logout(a, await saved(a, await login(a, backup), 'insert'))
+  await mesh.pass(5_000)
+  const draft = await mesh.passUntil(new Rollbacks(c).draft({ by: 'player:bob' }, LIMIT))
+  await mesh.passUntil(draft.run(LIMIT))
+  t.match(await open(a, backup), {
+    error: { code: 'SAVE_UNVERIFIABLE', message: /rollback:\S+ has changed storage vault/ },
+  })
+  t.match(await open(a, backup, { accept: true }), { corrections: [], outdated: true })
+  t.equal(await stock(), 0)
+})
+
+t.test('a restore refuses the save only if it has changed a storage of the lacked moves', async (t) => {
+  const { a, b, login, mesh, open, saved } = await network(t)
+  const restore = (storage: string) => {
+    b.storage(storage).deposit('ore', 1, { by: 'restore:2027-01-01T00:00:00.000Z' })
+    return mesh.pass(2_000)
+  }
+  const copy = await login(a, { held: 64 })
+  await saved(a, copy, 'insert')
+  await restore('shed')
+  t.equal((await login(a, copy)).held, 0)
+  await restore('vault')
+  t.match(await open(a, copy), { error: { message: /restore:\S+ has changed storage vault/ } })
 })

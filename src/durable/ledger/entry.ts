@@ -9,6 +9,10 @@ import type { UnsureMoves } from './core/unsure.js'
 export const MAX_ACTOR_LENGTH = 128
 /** How the actor of `restore-storage` begins. The time of the backup follows, and a loose search finds it without that. */
 export const RESTORE_BY = 'restore:'
+/** How the actor of a rollback begins. Its id follows, and a loose search finds it without that. */
+export const ROLLBACK_BY = 'rollback:'
+/** The actors by which an operator reverses the moves of others. Their lines name no scope. */
+export const REPAIRS_BY = [RESTORE_BY, ROLLBACK_BY]
 
 /** One operation on this server, or its refusal. A batch or a transfer's move is several lines. */
 export interface LedgerLine {
@@ -271,7 +275,7 @@ function isPlayer(scope: string): boolean {
 
 export function actorTerms(by: string): string[] {
   const terms = termsOf(by, by.slice(by.indexOf(':') + 1))
-  return by.startsWith(RESTORE_BY) ? [...terms, RESTORE_BY] : terms
+  return [...terms, ...REPAIRS_BY.filter((prefix) => by.startsWith(prefix))]
 }
 
 function termsOf(whole: string, part: string): string[] {

@@ -10,7 +10,7 @@ import type { IdempotencyStore } from '../storage/idempotency-store.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
-import type { ScopeLines } from './core/lacked-moves.js'
+import type { Repairs, ScopeLines } from './core/lacked-moves.js'
 
 /** The parts of a node that undoing operations depends on. */
 export interface UndoParts {
@@ -40,6 +40,8 @@ export interface CheckpointParts extends UndoParts {
   readonly openGroups: () => readonly WriteGroup[]
   /** Reads the lines of the mark's scope from all ledgers, from a wall time of the mark's server on. @throws DiskError */
   readonly linesSince: (mark: MarkFacts, sinceMs: number) => Promise<ScopeLines>
+  /** Reads the rollbacks and the restores of storages that may follow a wall time of any server. @throws DiskError */
+  readonly repairsSince: (sinceMs: number) => Promise<Repairs>
   /** The present key of an item that may have been renamed. */
   readonly presentKey: (item: string) => string
 }

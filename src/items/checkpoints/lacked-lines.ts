@@ -1,6 +1,14 @@
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
-import { type LineJudge, type MoveLine, type NetMove, netMoves, placeUndos } from './core/lacked-moves.js'
+import {
+  type Doubt,
+  doubtsOfRepairs,
+  type LineJudge,
+  type MoveLine,
+  type NetMove,
+  netMoves,
+  placeUndos,
+} from './core/lacked-moves.js'
 
 export interface OutdatedSave {
   readonly checkpoint: MarkFacts
@@ -16,7 +24,7 @@ export interface LackedLines {
   readonly lines: readonly MoveLine[]
   readonly moves: readonly NetMove[]
   /** Unless it is empty, the save must not be corrected, since a missing take would make it give up too much. */
-  readonly doubts: readonly string[]
+  readonly doubts: readonly Doubt[]
 }
 
 /** Reads the lines that an outdated save lacks from the ledgers of all servers. @throws DiskError */
@@ -26,13 +34,21 @@ export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave
   const read = await parts.linesSince(checkpoint, sinceMs)
   const all = placeUndos(read.lines.filter(matters))
   const unordered = all.filter((line) => line.mayFollow && lacks(line) === undefined)
-  const doubts = read.doubts.filter(matters).map(({ message }) => message)
-  for (const server of new Set(unordered.map(({ serverId }) => serverId)))
-    doubts.push(`server ${server} has moves whose lines do not say whether they follow the save`)
+  const doubts = read.doubts.filter(matters)
+  for (const serverId of new Set(unordered.map((line) => line.serverId)))
+    doubts.push({
+      serverId,
+      message: `server ${serverId} has moves whose lines do not say whether they follow the save`,
+    })
   // A session may last for weeks, and a gap before the last move that its save contains hides nothing.
   const contained = all.findLast((line) => line.serverId === owner && lacks(line) === false)
   if (doubts.length > 0 && contained && contained.timeMs > sinceMs)
     return readLackedLines(parts, { ...save, sinceMs: contained.timeMs })
   const lines = all.filter(lacks)
+  if (doubts.length === 0 && lines.length > 0) {
+    const repairs = await parts.repairsSince(lines[0]!.timeMs)
+    for (const doubt of [...doubtsOfRepairs(lines, repairs.lines), ...repairs.doubts.filter(matters)])
+      doubts.push(doubt)
+  }
   return { lines, moves: netMoves(lines, parts.presentKey), doubts }
 }

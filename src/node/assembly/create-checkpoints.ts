@@ -24,6 +24,7 @@ import { isRehearsal } from '../lifecycle/rehearsal.js'
 import { watchRejoining } from '../lifecycle/restored-directory.js'
 import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
+import { readRepairs } from './read-repairs.js'
 import { tallyParts } from './tally-parts.js'
 import { watchRenames } from './watch-renames.js'
 
@@ -73,6 +74,7 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     whenDurable: (position) => durableState.whenDurable(position),
     openGroups: () => durableState.openGroups(),
     linesSince: (mark, sinceMs) => lines.since(mark, sinceMs),
+    repairsSince: (sinceMs) => readRepairs(core, sinceMs),
     presentKey: (item) => core.registry.names.confirmed.current(item),
   }
 }

@@ -21,7 +21,18 @@ export interface ScopeLines {
   /** The lines that have changed a storage, oldest first. */
   readonly lines: readonly ScopeLine[]
   /** Why lines of a server may be missing. */
-  readonly doubts: readonly { readonly serverId: string; readonly message: string }[]
+  readonly doubts: readonly Doubt[]
+}
+
+export interface Doubt {
+  readonly serverId: string
+  readonly message: string
+}
+
+/** The lines by which operators have rolled moves back or restored storages, and why some may be missing. */
+export interface Repairs {
+  readonly lines: readonly MoveLine[]
+  readonly doubts: readonly Doubt[]
 }
 
 /** Whether a save lacks a move, or undefined if the line does not tell. */
@@ -96,6 +107,18 @@ export function judgeByCheckpoint({ madeMs, scope }: MarkFacts): LineJudge {
   }
 }
 
+/** A repair does not say whose moves it has reversed, so any in a storage of the lacked lines may have reversed those. */
+export function doubtsOfRepairs(lacked: readonly MoveLine[], repairs: readonly MoveLine[]): Doubt[] {
+  const placeOf = ({ storage, world = '' }: MoveLine) => `${world}\n${storage}`
+  const places = new Set(lacked.map(placeOf))
+  return repairs
+    .filter((line) => places.has(placeOf(line)))
+    .map(({ by, serverId, storage }) => ({
+      serverId,
+      message: `${by} has changed storage ${storage}, and does not say whose moves it has reversed`,
+    }))
+}
+
 /** Sums over all storages and containers, since the items may have gone from one to another. */
 export function netMoves(lines: readonly MoveLine[], presentKey: (item: string) => string): NetMove[] {
   const sums = new Map<string, NetMove>()
@@ -139,11 +162,15 @@ export function describeTakeBack({ left, taken }: TakeBack): string {
 }
 
 /** Says why the save cannot be corrected, and what the lines that were found have to tell. */
-export function describeDoubts(doubts: readonly string[], moves: readonly NetMove[]): string {
+export function describeDoubts(doubts: readonly Doubt[], moves: readonly NetMove[]): string {
   const doubled = listOf(moves, 1n)
   const found =
     doubled && `. By the other lines it has deposited ${doubled} since, which exist twice if it holds them`
-  return `ledger lines are missing to correct it: ${firstFew(doubts, 3)}${found}`
+  return `ledger lines are missing to correct it: ${listDoubts(doubts)}${found}`
+}
+
+function listDoubts(doubts: readonly Doubt[]): string {
+  return firstFew([...new Set(doubts.map(({ message }) => message))], 3)
 }
 
 function listOf(moves: readonly NetMove[], sign: bigint): string {

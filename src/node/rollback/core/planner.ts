@@ -5,13 +5,12 @@ import { idOfKey } from '../../../base/model/items/item-names.js'
 import { Reversals } from '../../../durable/ledger/core/reversals.js'
 import { isWithin, type Positions, type RunRanges, UNNAMED_RUN } from '../../../durable/ledger/core/spans.js'
 import { finderOf, type UnsureMoves } from '../../../durable/ledger/core/unsure.js'
-import { passes, playerOf, type StoredLine } from '../../../durable/ledger/entry.js'
+import { passes, playerOf, ROLLBACK_BY, type StoredLine } from '../../../durable/ledger/entry.js'
 import { addRow, isInPiece, Piece, type Row } from './piece.js'
 import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
 import { Trades } from './trades.js'
 
-/** How the actor of a rollback's own ledger lines begins. */
-export const ROLLBACK_BY = 'rollback:'
+export { ROLLBACK_BY }
 
 /** The operations that a rollback reverses. Names match as in a search of the ledger. */
 export interface Selection {
