@@ -231,3 +231,13 @@ t.test('a restore refuses the save only if it has changed a storage of the lacke
   await restore('vault')
   t.match(await open(a, copy), { error: { message: /restore:\S+ has changed storage vault/ } })
 })
+
+t.test('a save that an operator has accepted is not corrected', async (t) => {
+  const { a, login, logout, mesh, saved, stock } = await network(t)
+  await mesh.pass(20_000)
+  const copy = await login(a, { held: 64 })
+  await logout(a, await saved(a, copy, 'insert'))
+  await mesh.passUntil(a.storage('vault').take('gem', 64))
+  await mesh.passUntil(a.saves.acceptances.accept(scope, LIMIT))
+  t.strictSame([(await login(a, copy)).held, await stock()], [64, 0])
+})

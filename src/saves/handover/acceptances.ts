@@ -184,7 +184,11 @@ export class Acceptances {
 
   private coversWithoutRestore(mark: MarkFacts, isOutdated: boolean): boolean {
     if (!isOutdated && this.valid(PREFIX + ALL_OF_SERVER + parseMark(mark.text)?.serverId)) return true
-    if (this.isOfRestoredStore(mark)) return true
+    return this.isOfRestoredStore(mark) || this.coversByScope(mark)
+  }
+
+  /** Whether an operator has accepted this save by its player or world. */
+  coversByScope(mark: MarkFacts): boolean {
     const single = this.valid(PREFIX + mark.scope)
     return single !== undefined && (single.mark ?? mark.text) === mark.text
   }

@@ -531,6 +531,13 @@ export class RemoteSessions {
   /** @throws SaveUnverifiableError if lines are missing and nobody has accepted the save */
   private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
     const { mark } = save
+    const { acceptances, outdated } = this.parts
+    const loadAccepted = () => {
+      const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
+      return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
+    }
+    // The operator may have evened the items out, which no line of the scope shows.
+    if (acceptances.coversByScope(mark.checkpoint) && acceptances.use(mark.checkpoint)) return loadAccepted()
     const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, (session) =>
       this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
         outcomes?.at(-1),
@@ -540,9 +547,8 @@ export class RemoteSessions {
       const follows = this.outdatedStamps.latestNumber(save, lines)
       return { how: 'loaded', corrections: [], handedOver: mark, lacked: { mark, moves }, follows }
     }
-    if (!login.accept) this.parts.outdated.refuse(mark, describeDoubts(doubts, moves))
-    const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
-    return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
+    if (!login.accept) outdated.refuse(mark, describeDoubts(doubts, moves))
+    return loadAccepted()
   }
 
   /** Starts to load the save with this mark, or begins its session if that has finished. */
