@@ -241,3 +241,26 @@ t.test('a save that an operator has accepted is not corrected', async (t) => {
   await mesh.passUntil(a.saves.acceptances.accept(scope, LIMIT))
   t.strictSame([(await login(a, copy)).held, await stock()], [64, 0])
 })
+
+for (const [moves, corrections] of [
+  ['a take and a deposit', []],
+  ['a deposit', [{ amount: '-64', item: { key: 'minecraft:jewel' } }]],
+] as const)
+  t.test(`a rename that has ended counts in the sum of ${moves}`, async (t) => {
+    const { a, call, login, logout, mesh, open, saved } = await network(t)
+    await mesh.pass(20_000)
+    const takes = corrections.length === 0
+    if (takes) a.storage('vault').deposit('gem', 64)
+    const copy = await login(a, { held: 64 })
+    const playing = await saved(a, copy, takes ? 'take' : 'insert')
+    await mesh.passUntil(a.renames.create('gem', 'jewel'))
+    await mesh.pass(30_000)
+    const { position } = takes
+      ? await call(a, move('insert', 'jewel', 64, { session: playing.mark }))
+      : playing
+    await logout(a, { ...playing, position })
+    await mesh.pass(30_000)
+    await mesh.passUntil(a.renames.delete('gem'))
+    await mesh.pass(10_000)
+    t.match(await open(a, copy), { corrections, outdated: undefined })
+  })

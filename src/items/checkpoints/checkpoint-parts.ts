@@ -1,4 +1,5 @@
 import type { JournalPosition } from '../../base/model/brand.js'
+import type { ItemHistory } from '../../base/model/items/item-history.js'
 import type { MarkJournal } from '../../durable/checkpoints/change-marks.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
@@ -42,6 +43,5 @@ export interface CheckpointParts extends UndoParts {
   readonly linesSince: (mark: MarkFacts, sinceMs: number) => Promise<ScopeLines>
   /** Reads the rollbacks and the restores of storages that may follow a wall time of any server. @throws DiskError */
   readonly repairsSince: (sinceMs: number) => Promise<Repairs>
-  /** The present key of an item that may have been renamed. */
-  readonly presentKey: (item: string) => string
+  readonly itemHistory: () => ItemHistory
 }

@@ -50,5 +50,5 @@ export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave
     for (const doubt of [...doubtsOfRepairs(lines, repairs.lines), ...repairs.doubts.filter(matters)])
       doubts.push(doubt)
   }
-  return { lines, moves: netMoves(lines, parts.presentKey), doubts }
+  return { lines, moves: netMoves(lines, parts.itemHistory()), doubts }
 }

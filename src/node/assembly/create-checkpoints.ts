@@ -75,7 +75,7 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     openGroups: () => durableState.openGroups(),
     linesSince: (mark, sinceMs) => lines.since(mark, sinceMs),
     repairsSince: (sinceMs) => readRepairs(core, sinceMs),
-    presentKey: (item) => core.registry.names.confirmed.current(item),
+    itemHistory: () => core.itemHistory(),
   }
 }
 

@@ -3,6 +3,7 @@
  * back. Additions would grow with the traffic of a hopper loop, while the matching debts stayed on an empty chest.
  */
 
+import type { ItemHistory } from '../../../base/model/items/item-history.js'
 import { firstFew } from '../../../base/util/first-few.js'
 import { type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
 import type { StoredLine } from '../../../durable/ledger/entry.js'
@@ -120,10 +121,10 @@ export function doubtsOfRepairs(lacked: readonly MoveLine[], repairs: readonly M
 }
 
 /** Sums over all storages and containers, since the items may have gone from one to another. */
-export function netMoves(lines: readonly MoveLine[], presentKey: (item: string) => string): NetMove[] {
+export function netMoves(lines: readonly MoveLine[], history: Pick<ItemHistory, 'present'>): NetMove[] {
   const sums = new Map<string, NetMove>()
-  for (const { amount, item: key, storage, type, world } of lines) {
-    const item = presentKey(key)
+  for (const { amount, item: key, storage, timeMs, type, world } of lines) {
+    const item = history.present(key, timeMs)
     const before = sums.get(item)?.amount ?? 0n
     sums.set(item, { item, amount: before + (type === 'deposit' ? amount : -amount), storage, world })
   }
