@@ -264,3 +264,13 @@ for (const [moves, corrections] of [
     await mesh.pass(10_000)
     t.match(await open(a, copy), { corrections, outdated: undefined })
   })
+
+for (const closed of [true, false])
+  t.test(`the late ${closed ? 'closed' : 'open'} save of a resumed session is corrected`, async (t) => {
+    const { a, b, c, load, login, logout, moved, saved, stock } = await network(t)
+    const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+    const late = { ...(await moved(a, await load(a, disk), 'take')), closed }
+    await logout(b, await login(b, disk))
+    t.equal(await stock(), 64)
+    t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+  })

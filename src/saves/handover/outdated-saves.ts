@@ -66,7 +66,14 @@ export class OutdatedSaves {
     // Nothing fences an engine, so it may close a session whose last moves were undone while it was frozen.
     const isLate =
       mark.kind === 'remote' && !mark.hasRevision && log.wasUndoneBelow(mark.checkpoint, mark.position)
-    return isLate || log.hasLaterSave(mark.checkpoint)
+    return isLate || this.wasAbandoned(mark) || log.hasLaterSave(mark.checkpoint)
+  }
+
+  /** Whether this server has dropped the mark of an engine's session by handing over the save from which that was resumed. */
+  wasAbandoned(mark: SaveMark): boolean {
+    const { log } = this.parts
+    if (mark.kind !== 'remote' || mark.hasRevision || log.hasMark(mark.checkpoint)) return false
+    return log.newestMark(mark.checkpoint.scope)?.kind === 'finalised'
   }
 
   /** Whether a session has loaded and replaced this very save. */

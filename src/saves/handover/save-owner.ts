@@ -190,6 +190,8 @@ export class SaveOwner {
       if (!(error instanceof SiloMeshError)) throw error
       if (error instanceof CheckpointTooOldError && this.isReplaced(request.mark))
         return { status: 'unverifiable', detail: error.message, isOutdated: true }
+      if (error instanceof CheckpointUnknownError && this.parts.outdated.wasAbandoned(request.mark))
+        return OUTDATED
       const isFinal = error instanceof CheckpointUnknownError || error instanceof CheckpointTooOldError
       return { status: isFinal ? 'unverifiable' : 'busy', detail: error.message }
     }
