@@ -274,3 +274,21 @@ for (const closed of [true, false])
     t.equal(await stock(), 64)
     t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
   })
+
+t.test('a replaced session ends even if it has moved nothing', async (t) => {
+  const { a, b, c, call, login, logout, mesh, stock } = await network(t)
+  const copy = await logout(a, await login(a, { held: 64 }))
+  const holder = { client: 'game', instance: 'first' }
+  await mesh.passUntil(gameOf(mesh, b).runner.claim(holder.client, holder.instance))
+  const playing = await login(b, copy)
+  await mesh.pass(2_000)
+  const attend = () => call(b, { op: 'saves.attend', holder })
+  t.match(await attend(), { recalled: [] })
+  const second = await login(c, copy)
+  await mesh.pass(2_000)
+  t.match(await attend(), { recalled: [playing.mark] })
+  t.match(await call(b, move('insert', 'gem', 64, { session: playing.mark })), {
+    error: { code: 'SCOPE_CLOSED' },
+  })
+  t.strictSame([(await login(a, await logout(c, second))).held, await stock()], [64, 0])
+})

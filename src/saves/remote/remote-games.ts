@@ -67,6 +67,7 @@ export class RemoteGames {
   private readonly sessionClients = new Map<string, SessionClient>()
   private hasInheritedSessions: boolean | undefined
   private hasEngineSessions = false
+  private round: Iterator<string, undefined> | undefined
 
   constructor(
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
@@ -110,6 +111,18 @@ export class RemoteGames {
     const holder = { client: game.client, instance: game.instance }
     if (!this.isReplaced(holder) && !this.parts.log.isClosed(game.mark.checkpoint))
       this.note(game.mark, holder, false)
+  }
+
+  /** The next scopes of a round through all sessions, so that each report can check a few. */
+  nextScopes(most: number): string[] {
+    const scopes: string[] = []
+    if (this.hasEngineSessions) this.round ??= this.sessionClients.keys()
+    while (this.round && scopes.length < most) {
+      const { value } = this.round.next()
+      if (value === undefined) this.round = undefined
+      else scopes.push(value)
+    }
+    return scopes
   }
 
   clientOf(scope: string): SessionClient | undefined {

@@ -84,6 +84,8 @@ const OUTCOME_KEPT_MS = 60_000
  */
 const CONFIRMING_REQUESTS = 3
 const DEPARTURE_POLL_MS = 50
+/** How many sessions each report of a game compares with the numbers of the mesh. */
+const CHECKED_PER_REPORT = 32
 
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
@@ -247,6 +249,7 @@ export class RemoteSessions {
   ): string[] | undefined {
     const { games } = this.parts
     if (games.isReplaced(holder)) return undefined
+    for (const scope of games.nextScopes(CHECKED_PER_REPORT)) if (this.isOvertaken(scope)) games.oust(scope)
     return games.attend(holder, {
       open: open?.map((session) => this.parse(session)),
       ended: ended.map((session) => this.parse(session)),
@@ -462,11 +465,23 @@ export class RemoteSessions {
 
   /** @throws InvalidArgumentError, ScopeClosedError, ConflictError before the first save */
   requireOpen(session: string): void {
-    const { checkpoint } = this.parse(session)
-    if (stateOf(this.requireLive(checkpoint)) !== 'open')
+    const save = this.parse(session)
+    const { scope } = save.checkpoint
+    if (stateOf(this.requireLive(save.checkpoint)) !== 'open')
       throw new ConflictError(
-        `no save of ${checkpoint.scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
+        `no save of ${scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
       )
+    if (isClaimable(save) || !this.isOvertaken(scope)) return
+    this.games.oust(scope)
+    throw new ScopeClosedError(
+      `the save session of ${scope} has ended: another server has stored a later one`,
+    )
+  }
+
+  /** A correction finds the sessions to end by their lines, so it misses one that has moved nothing. */
+  private isOvertaken(scope: string): boolean {
+    const { log, numbers } = this.parts
+    return isBehind(log.remoteMark(scope)?.saveNumber, numbers.of(scope))
   }
 
   /** @throws InvalidArgumentError */
