@@ -123,8 +123,9 @@ t.test('missing lines refuse the save with their cause, and change nothing', asy
   const copy = await login(a, { held: 64 })
   const newest = await saved(a, copy, 'insert')
   mesh.crash('b')
+  await mesh.start('b')
   await mesh.pass(60_000)
-  const cause = /server b did not answer.*deposited 64 minecraft:gem since, which exist twice/
+  const cause = /server b has a gap \(crash\).*deposited 64 minecraft:gem since, which exist twice/
   t.match(await open(a, copy), { error: { code: 'SAVE_UNVERIFIABLE', message: cause } })
   t.match(await findings(a), cause)
   t.match(await call(a, move('take', 'gem', 1, { session: newest.mark })), { amount: '1' })
@@ -291,4 +292,18 @@ t.test('a replaced session ends even if it has moved nothing', async (t) => {
     error: { code: 'SCOPE_CLOSED' },
   })
   t.strictSame([(await login(a, await logout(c, second))).held, await stock()], [64, 0])
+})
+
+t.test('a save waits for a server that is away, and is corrected once that is back', async (t) => {
+  const { a, login, mesh, open, saved, stock } = await network(t)
+  const copy = await login(a, { held: 64 })
+  await saved(a, copy, 'insert')
+  for (const other of ['a', 'c']) mesh.cut(other, 'b')
+  await mesh.pass(60_000)
+  t.match(await open(a, copy), {
+    error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /has to wait for server b: .*did not answer/ },
+  })
+  mesh.heal()
+  await mesh.pass(60_000)
+  t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
 })

@@ -59,6 +59,14 @@ export function isAway({ state }: Pick<LedgerSource, 'state'>): boolean {
   return state === 'unreachable' || state === 'silent'
 }
 
+/** Joins the two halves of the message of a shortfall with the cause 'away', and occurs in no other. */
+const SO_ITS_LINES = ', so its lines '
+
+/** Whether a text quotes a shortfall with the cause 'away'. */
+export function tellsOfAbsence(text: string): boolean {
+  return text.includes(SO_ITS_LINES)
+}
+
 export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
   const { keptSinceMs, lacksMachines, lacksWorlds, missing, serverId, state, stoppedAtMs } = source
   const shortfalls: LedgerShortfall[] = []
@@ -70,7 +78,7 @@ export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
     // A standing report says where the ledger ends, so the copies may be known to have all of it.
     const periods = missing ?? (stoppedAtMs === undefined ? [undefined] : [])
     for (const period of periods)
-      add('away', `${whyUnanswered(source)}, so ${whatIsLeft(source, period)}`, period)
+      add('away', `${whyUnanswered(source)}${SO_ITS_LINES}${whatIsLeft(source, period)}`, period)
   } else {
     const what = state === 'gone' ? 'is gone, and its lines may be missing' : 'may have written further lines'
     for (const period of missing ?? []) add('lost', `${what} ${describePeriod(period)}`, period)
@@ -105,8 +113,8 @@ export function whyUnanswered({
 
 function whatIsLeft({ copiedBy }: LedgerSource, period: LedgerPeriod | undefined): string {
   const when = period ? ` ${describePeriod(period)}` : ''
-  if (!copiedBy) return `its lines are missing${when}`
-  return `its lines come from the copy on ${copiedBy.join(', ')}${period ? `, and may be missing${when}` : ''}`
+  if (!copiedBy) return `are missing${when}`
+  return `come from the copy on ${copiedBy.join(', ')}${period ? `, and may be missing${when}` : ''}`
 }
 
 function describePeriod({ sinceMs, untilMs }: LedgerPeriod): string {

@@ -20,6 +20,10 @@ export async function readRepairs(core: HistoryParts, sinceMs: number): Promise<
     doubts: readings
       .flatMap(({ shortfalls }) => shortfalls)
       .filter(({ cause }) => cause === 'away' || cause === 'truncated')
-      .map(({ message, serverId }) => ({ serverId, message: `server ${message}` })),
+      .map(({ cause, message, serverId }) => ({
+        serverId,
+        message: `server ${message}`,
+        isAway: cause === 'away',
+      })),
   }
 }

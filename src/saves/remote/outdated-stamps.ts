@@ -1,7 +1,10 @@
+import { SaveOwnerUnavailableError } from '../../base/model/errors.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import {
+  type Doubt,
   describeTakeBack,
   judgeBySession,
+  listDoubts,
   type MoveLine,
   type NetMove,
   takeBack,
@@ -54,6 +57,21 @@ export class OutdatedStamps {
       void this.channel.ask({ step: 'release', mark: session, offset: 0 })
     }
     return read()
+  }
+
+  /**
+   * A game takes a refusal as final, so a save waits if the return of some servers may settle every doubt. That includes what a
+   * keeper's copy of their ledgers lacks.
+   * @throws SaveOwnerUnavailableError
+   */
+  requireNobodyAwaited({ checkpoint: { scope }, text }: SaveMark, doubts: readonly Doubt[]): void {
+    const away = doubts.filter(({ isAway }) => isAway).map(({ serverId }) => serverId)
+    if (!doubts.every(({ serverId }) => away.includes(serverId))) return
+    throw new SaveOwnerUnavailableError(
+      { scope, serverId: away[0]!, mark: text },
+      'unreachable',
+      `it is an outdated copy, and its correction needs all ledgers: ${listDoubts(doubts)}`,
+    )
   }
 
   /** The highest number of the save's line so far. The corrected save is level with all of those sessions, and has to follow them. */

@@ -543,7 +543,7 @@ export class RemoteSessions {
     return isOutdated ? this.correct(save, login, pending) : loaded
   }
 
-  /** @throws SaveUnverifiableError if lines are missing and nobody has accepted the save */
+  /** @throws SaveOwnerUnavailableError or SaveUnverifiableError if lines are missing and nobody has accepted the save */
   private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
     const { mark } = save
     const { acceptances, outdated } = this.parts
@@ -562,7 +562,10 @@ export class RemoteSessions {
       const follows = this.outdatedStamps.latestNumber(save, lines)
       return { how: 'loaded', corrections: [], handedOver: mark, lacked: { mark, moves }, follows }
     }
-    if (!login.accept) outdated.refuse(mark, describeDoubts(doubts, moves))
+    if (login.accept) return loadAccepted()
+    if (!acceptances.covers(mark.checkpoint, { isOutdated: true }))
+      this.outdatedStamps.requireNobodyAwaited(mark, doubts)
+    outdated.refuse(mark, describeDoubts(doubts, moves))
     return loadAccepted()
   }
 

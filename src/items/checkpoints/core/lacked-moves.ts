@@ -28,6 +28,8 @@ export interface ScopeLines {
 export interface Doubt {
   readonly serverId: string
   readonly message: string
+  /** The server has not answered, so a later reading may find its lines. */
+  readonly isAway?: boolean
 }
 
 /** The lines by which operators have rolled moves back or restored storages, and why some may be missing. */
@@ -170,7 +172,7 @@ export function describeDoubts(doubts: readonly Doubt[], moves: readonly NetMove
   return `ledger lines are missing to correct it: ${listDoubts(doubts)}${found}`
 }
 
-function listDoubts(doubts: readonly Doubt[]): string {
+export function listDoubts(doubts: readonly Doubt[]): string {
   return firstFew([...new Set(doubts.map(({ message }) => message))], 3)
 }
 
