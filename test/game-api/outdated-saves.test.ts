@@ -307,3 +307,43 @@ t.test('a save waits for a server that is away, and is corrected once that is ba
   await mesh.pass(60_000)
   t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
 })
+
+for (const after of ['nothing', 'a move', 'a commit and a move'] as const)
+  t.test(`a checkpoint that follows an undo and ${after}`, async (t) => {
+    const { a, mesh } = await network(t)
+    const world = { world: 'overworld' }
+    const deposit = (item: string) => a.storage('vault').deposit(item, 64, { scope: world })
+    const write = async () => {
+      const { durable, mark } = a.checkpoints.begin(world)
+      await mesh.passUntil(durable)
+      return { scope: world, mark }
+    }
+    const commit = async () => {
+      const save = await write()
+      a.checkpoints.commit(save.mark)
+      return save
+    }
+    const load = (save: { scope: typeof world; mark: string }) =>
+      mesh.passUntil(a.checkpoints.reconcile(save, 'undo', { count: () => 64 }))
+    const loaded = await commit()
+    deposit('gem')
+    const abandoned = await write()
+    await load(loaded)
+    if (after === 'a commit and a move') await commit()
+    if (after !== 'nothing') deposit('ore')
+    const later = await commit()
+    deposit('gem')
+    await commit()
+    await t.rejects(load(abandoned), { code: 'CHECKPOINT_TOO_OLD', message: /gone back to an earlier save/ })
+    if (after === 'a commit and a move')
+      t.match(await load(later), { remaining: [{ item: 'minecraft:gem', deposited: 64n }] })
+  })
+
+t.test('a session whose first save contains a take that was undone later is refused', async (t) => {
+  const { a, load, login, logout, mesh, moved, open, saved } = await network(t)
+  const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+  const abandoned = await load(a, await moved(a, disk, 'take'))
+  await mesh.pass(1_000)
+  await logout(a, await login(a, await login(a, disk)))
+  t.match(await open(a, abandoned), { error: { message: /gone back to an earlier save/ } })
+})

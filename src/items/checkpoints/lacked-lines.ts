@@ -1,6 +1,7 @@
 import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import {
+  type AbandonmentJudge,
   type Doubt,
   doubtsOfRepairs,
   type LineJudge,
@@ -16,6 +17,7 @@ export interface OutdatedSave {
   /** A wall time of the owner that is no later than the save. */
   readonly sinceMs: number
   readonly lacks: LineJudge
+  readonly mayBeAbandoned: AbandonmentJudge
   /** A checkpoint stays on its server, so another one's scope of that name is a different save. */
   readonly staysOnOwner?: boolean
 }
@@ -40,10 +42,16 @@ export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave
       serverId,
       message: `server ${serverId} has moves whose lines do not say whether they follow the save`,
     })
+  const contained = all.filter((line) => line.serverId === owner && lacks(line) === false)
+  const containedMs = contained.at(-1)?.timeMs ?? sinceMs
+  if (save.mayBeAbandoned(contained))
+    doubts.push({
+      serverId: owner,
+      message: `server ${owner} has gone back to an earlier save, perhaps after this one was written`,
+    })
   // A session may last for weeks, and a gap before the last move that its save contains hides nothing.
-  const contained = all.findLast((line) => line.serverId === owner && lacks(line) === false)
-  if (doubts.length > 0 && contained && contained.timeMs > sinceMs)
-    return readLackedLines(parts, { ...save, sinceMs: contained.timeMs })
+  else if (doubts.length > 0 && containedMs > sinceMs)
+    return readLackedLines(parts, { ...save, sinceMs: containedMs })
   const lines = all.filter(lacks)
   if (doubts.length === 0 && lines.length > 0) {
     const repairs = await parts.repairsSince(lines[0]!.timeMs)

@@ -4,6 +4,7 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import {
   describeDoubts,
+  endsWithUndoneMark,
   itemsToCount,
   judgeByCheckpoint,
   type NetMove,
@@ -45,6 +46,7 @@ async function lackedMoves(parts: CheckpointParts, checkpoint: MarkFacts): Promi
     owner: parts.serverId,
     sinceMs: 0,
     lacks: judgeByCheckpoint(checkpoint),
+    mayBeAbandoned: endsWithUndoneMark,
     staysOnOwner: true,
   }
   const { doubts, moves } = await readLackedLines(parts, save)

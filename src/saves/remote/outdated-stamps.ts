@@ -8,6 +8,7 @@ import {
   type MoveLine,
   type NetMove,
   takeBack,
+  undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
 import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacked-lines.js'
 import type { FinishedHandover } from '../core/handover.js'
@@ -47,7 +48,14 @@ export class OutdatedStamps {
     const { mark, number } = save
     const { checkpoint, owner } = mark
     const lacks = judgeBySession({ ...mark, ...number })
-    const read = () => readLackedLines(this.parts, { checkpoint, owner, sinceMs: number.openedMs, lacks })
+    const read = () =>
+      readLackedLines(this.parts, {
+        checkpoint,
+        owner,
+        sinceMs: number.openedMs,
+        lacks,
+        mayBeAbandoned: undoneSince(number.openedMs),
+      })
     const before = await read()
     const sessions = this.latestSessions(checkpoint.scope, before.lines)
     if (before.doubts.length > 0 || sessions.length === 0) return before

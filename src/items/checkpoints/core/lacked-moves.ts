@@ -110,6 +110,22 @@ export function judgeByCheckpoint({ madeMs, scope }: MarkFacts): LineJudge {
   }
 }
 
+/** Whether, by the lines of its own server, a save may contain moves that were undone because an earlier one was loaded after it. */
+export type AbandonmentJudge = (contained: readonly MoveLine[]) => boolean
+
+/** A session undoes the moves of earlier ones before it begins. */
+export function undoneSince(openedMs: number): AbandonmentJudge {
+  return (contained) => contained.some(({ timeMs, undoes }) => undoes && Math.floor(timeMs) > openedMs)
+}
+
+/** A checkpoint has no wall time, so only a move after a further mark shows that it was made after an undo. */
+export function endsWithUndoneMark(contained: readonly MoveLine[]): boolean {
+  const undone = contained.findLastIndex(({ undoes }) => undoes)
+  if (undone < 0) return false
+  const loaded = contained[undone]!.marks!
+  return contained.slice(undone).every(({ marks }) => marks!.some((mark) => loaded.includes(mark)))
+}
+
 /** A repair does not say whose moves it has reversed, so any in a storage of the lacked lines may have reversed those. */
 export function doubtsOfRepairs(lacked: readonly MoveLine[], repairs: readonly MoveLine[]): Doubt[] {
   const placeOf = ({ storage, world = '' }: MoveLine) => `${world}\n${storage}`
