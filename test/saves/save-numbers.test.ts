@@ -2,6 +2,7 @@
 
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { parseSaveNumber, printSaveNumber } from '../../src/saves/core/save-number.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json } from '../game-api/virtual-game.js'
 
@@ -120,4 +121,15 @@ t.test('a claimed save of the game API has a number too', async (t) => {
   t.match([earlier.number, later.number], [/^[0-9a-f]{12}:1$/, /:2$/])
   t.match(await visit(nodes[2]!, earlier), OUTDATED)
   t.match(await visit(nodes[2]!, later), { number: /:3$/ })
+})
+
+t.test('the numbers that games have stored keep their meaning', async (t) => {
+  for (const [text, number] of [
+    ['0123456789ab:7', { line: '0123456789ab', number: 7 }],
+    ['0123456789ab:7:1798884000000', { line: '0123456789ab', number: 7, openedMs: 1_798_884_000_000 }],
+  ] as const) {
+    t.strictSame(parseSaveNumber('player:eve', text), number)
+    t.equal(printSaveNumber(number), text)
+  }
+  t.throws(() => parseSaveNumber('player:eve', '0123456789ab:7:'), { code: 'SAVE_DAMAGED' })
 })
