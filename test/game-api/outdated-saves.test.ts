@@ -347,3 +347,17 @@ t.test('a session whose first save contains a take that was undone later is refu
   await logout(a, await login(a, await login(a, disk)))
   t.match(await open(a, abandoned), { error: { message: /gone back to an earlier save/ } })
 })
+
+for (const isSpent of [true, false])
+  t.test(`a lost session's deposit that was ${isSpent ? 'corrected' : 'undone'} in a handover`, async (t) => {
+    const { a, b, load, login, logout, moved, open } = await network(t, { withholdUnsaved: false })
+    const disk = await login(a, { held: 128 })
+    await moved(a, await load(a, disk), 'insert')
+    if (isSpent) t.ok(a.storage('vault').tryWithdraw('gem', 64))
+    const backup = await login(b, disk)
+    await logout(b, await login(b, backup))
+    t.match(
+      await open(b, backup),
+      isSpent ? { error: { message: /corrected already/ } } : { corrections: [] },
+    )
+  })

@@ -7,6 +7,7 @@ import {
   listDoubts,
   type MoveLine,
   type NetMove,
+  netMoves,
   takeBack,
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
@@ -48,7 +49,7 @@ export class OutdatedStamps {
     const { mark, number } = save
     const { checkpoint, owner } = mark
     const lacks = judgeBySession({ ...mark, ...number })
-    const read = () =>
+    const readLines = () =>
       readLackedLines(this.parts, {
         checkpoint,
         owner,
@@ -56,6 +57,7 @@ export class OutdatedStamps {
         lacks,
         mayBeAbandoned: undoneSince(number.openedMs),
       })
+    const read = async () => this.withDoubtsOfSiblings(save, await readLines())
     const before = await read()
     const sessions = this.latestSessions(checkpoint.scope, before.lines)
     if (before.doubts.length > 0 || sessions.length === 0) return before
@@ -106,6 +108,23 @@ export class OutdatedStamps {
       describeChange(this.parts, { ...move, amount: -move.amount, by: undefined }),
     )
     return { corrections, isExact: left.length === 0 }
+  }
+
+  /**
+   * A session that began from the same save on another server may have been handed over before this one began. The save then
+   * has its moves that could not be undone as corrections, which no line shows.
+   */
+  private withDoubtsOfSiblings({ mark, number }: DatedSave, lacked: LackedLines): LackedLines {
+    const earlier = lacked.lines.filter(
+      ({ place, serverId, timeMs, undoes }) =>
+        serverId !== mark.owner &&
+        place!.session === number.number &&
+        Math.floor(undoes?.timeMs ?? timeMs) <= number.openedMs,
+    )
+    if (netMoves(earlier, this.parts.itemHistory()).length === 0) return lacked
+    const { serverId } = earlier[0]!
+    const message = `server ${serverId} has earlier moves for which the save may have been corrected already`
+    return { ...lacked, doubts: [...lacked.doubts, { serverId, message }] }
   }
 
   /** One for each server. That of this server comes from its log, which also has the moves that have no line yet. */
