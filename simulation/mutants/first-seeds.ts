@@ -14,7 +14,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-command-whose-answer-was-lost-takes-effect-again': 9,
   'a-compensation-is-told-once': 6,
   'a-compensation-returns-one-item-more': 15,
-  'a-crash-in-an-undo-frees-its-insertions': 49,
+  'a-crash-in-an-undo-frees-its-insertions': 57,
   'a-cut-has-the-clean-mark-of-a-logout': 5,
   'a-cut-in-doubt-is-not-repeated': 9,
   'a-departure-does-not-pass-its-last-lines': 3,
