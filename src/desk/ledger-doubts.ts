@@ -21,6 +21,8 @@ const ENTRIES_BEFORE_GAP = 8
 export interface LedgerDoubt {
   readonly serverId: string
   readonly message: string
+  /** The server has not answered, so a later reading may find its lines. */
+  readonly isAway?: boolean
 }
 
 export interface Evidence {
@@ -52,7 +54,11 @@ export async function doubtsAbout(
   }
   const doubts: LedgerDoubt[] = shortfalls
     .filter(concernsPlayer)
-    .map(({ message, serverId }) => ({ serverId, message: `server ${message}` }))
+    .map(({ cause, message, serverId }) => ({
+      serverId,
+      message: `server ${message}`,
+      isAway: cause === 'away',
+    }))
   for (const gap of gaps.filter(({ serverId, timeMs }) => timeMs >= sinceMsOn(serverId))) {
     const { reason, serverId } = gap
     if (await mayHideMoves(host, gap, openings, limit))

@@ -485,7 +485,7 @@ export class NotFoundError extends SiloMeshError {
   readonly retryable = false
 }
 
-/** Something exists already, has another version than expected, or is still in use. */
+/** Something exists already, has another version than expected, is still in use, or is a Java session that is not ready yet. */
 export class ConflictError extends SiloMeshError {
   readonly code = 'CONFLICT'
   readonly retryable = false

@@ -59,14 +59,6 @@ export function isAway({ state }: Pick<LedgerSource, 'state'>): boolean {
   return state === 'unreachable' || state === 'silent'
 }
 
-/** Joins the two halves of the message of a shortfall with the cause 'away', and occurs in no other. */
-const SO_ITS_LINES = ', so its lines '
-
-/** Whether a text quotes a shortfall with the cause 'away'. */
-export function tellsOfAbsence(text: string): boolean {
-  return text.includes(SO_ITS_LINES)
-}
-
 export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
   const { keptSinceMs, lacksMachines, lacksWorlds, missing, serverId, state, stoppedAtMs } = source
   const shortfalls: LedgerShortfall[] = []
@@ -78,7 +70,7 @@ export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
     // A standing report says where the ledger ends, so the copies may be known to have all of it.
     const periods = missing ?? (stoppedAtMs === undefined ? [undefined] : [])
     for (const period of periods)
-      add('away', `${whyUnanswered(source)}${SO_ITS_LINES}${whatIsLeft(source, period)}`, period)
+      add('away', `${whyUnanswered(source)}, so its lines ${whatIsLeft(source, period)}`, period)
   } else {
     const what = state === 'gone' ? 'is gone, and its lines may be missing' : 'may have written further lines'
     for (const period of missing ?? []) add('lost', `${what} ${describePeriod(period)}`, period)

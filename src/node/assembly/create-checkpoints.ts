@@ -5,7 +5,6 @@ import { Pacer } from '../../base/util/pacer.js'
 import { MESH_PLACE } from '../../consensus/home/core/home.js'
 import { ScopeLineReader } from '../../desk/scope-lines.js'
 import { MoveTallies } from '../../durable/checkpoints/move-tallies.js'
-import { tellsOfAbsence } from '../../history/core/shortfalls.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
 import { Acceptances } from '../../saves/handover/acceptances.js'
@@ -74,13 +73,7 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     journal: durableState,
     whenDurable: (position) => durableState.whenDurable(position),
     openGroups: () => durableState.openGroups(),
-    linesSince: async (mark, sinceMs) => {
-      const read = await lines.since(mark, sinceMs)
-      return {
-        ...read,
-        doubts: read.doubts.map((doubt) => ({ ...doubt, isAway: tellsOfAbsence(doubt.message) })),
-      }
-    },
+    linesSince: (mark, sinceMs) => lines.since(mark, sinceMs),
     repairsSince: (sinceMs) => readRepairs(core, sinceMs),
     itemHistory: () => core.itemHistory(),
   }
