@@ -183,7 +183,7 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.equal(await copy.next(), 'started')
     await until(() => copy.log.includes('is a copy'))
     await copy.ask(open)
-    await until(async () => /once server \S+, which had it last, is back/.test(await copy.ask('chest')))
+    await until(async () => /once server \S+ is back/.test(await copy.ask('chest')))
     const steps = /is a copy.*/.exec(copy.log)![0].match(/(?<=`)silo-mesh [^`]+/g)!
     for (const step of steps) t.match(await copy.ask(step), /^done/, step)
     await until(async () => (await copy.ask('chest')) === 'open')

@@ -14,6 +14,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import silomesh.SessionPhase.Step;
 
 /**
@@ -37,6 +39,7 @@ public final class InventorySession implements AutoCloseable {
     private static final long ASK_AGAIN_MS = 20;
     private static final long SETTLE_EVERY_MS = 1_000;
     private static final long RECONCILE_EVERY_MS = 500;
+    private static final Pattern AWAITED_SERVER = Pattern.compile("has to wait for server (\\S+): ");
 
     /**
      * What a move has done.
@@ -140,7 +143,7 @@ public final class InventorySession implements AutoCloseable {
         }
         return Optional.of(server == null
                 ? "This inventory is still being connected to the storages."
-                : "This inventory can use the storages again once server " + server + ", which had it last, is back.");
+                : "This inventory can use the storages again once server " + server + " is back.");
     }
 
     /** Whether this login took the save from a server or a game that was away. It is known once the session is ready. */
@@ -593,7 +596,9 @@ public final class InventorySession implements AutoCloseable {
         if (awaitedServer == null) {
             Workers.LOG.log(Level.WARNING, "the session of {0} keeps trying: {1}", scope, failure.getMessage());
         }
-        awaitedServer = Stamp.serverOf(loaded.mark());
+        // The correction of an outdated save may wait for another server than the one that wrote it.
+        Matcher named = AWAITED_SERVER.matcher(failure.getMessage());
+        awaitedServer = named.find() ? named.group(1) : Stamp.serverOf(loaded.mark());
         return true;
     }
 
