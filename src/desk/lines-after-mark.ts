@@ -116,7 +116,11 @@ export async function readAroundMark(host: HistoryParts, checkpoint: SavedCheckp
     limit,
   )
   for (const serverId of unmeasured.filter((each) => servers.includes(each) || each === saved.serverId))
-    doubts.push({ serverId, message: `the clock of server ${serverId} could not be read in time` })
+    doubts.push({
+      serverId,
+      message: `the clock of server ${serverId} could not be read in time`,
+      isAway: true,
+    })
   return { asWritten: all, entries, doubts, orderOfLine }
 }
 

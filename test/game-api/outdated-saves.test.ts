@@ -1,9 +1,11 @@
 // An outdated save of an engine is corrected by taking back only (U22).
 import t, { type Test } from 'tap'
 import { adminAccess } from '../../src/node/access/admin.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
+import { copyDirectory } from '../node/changing-mesh.js'
 import { gameOf, type Json, move } from './virtual-game.js'
 
 interface Save {
@@ -295,7 +297,7 @@ t.test('a replaced session ends even if it has moved nothing', async (t) => {
 })
 
 t.test('a save waits for a server that is away, and is corrected once that is back', async (t) => {
-  const { a, login, mesh, open, saved, stock } = await network(t)
+  const { a, findings, login, mesh, open, saved, stock } = await network(t)
   const copy = await login(a, { held: 64 })
   await saved(a, copy, 'insert')
   for (const other of ['a', 'c']) mesh.cut(other, 'b')
@@ -303,6 +305,7 @@ t.test('a save waits for a server that is away, and is corrected once that is ba
   t.match(await open(a, copy), {
     error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /has to wait for server b: .*did not answer/ },
   })
+  t.match(await findings(a), /cannot be corrected until server b is back/)
   mesh.heal()
   await mesh.pass(60_000)
   t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
@@ -361,3 +364,48 @@ for (const isSpent of [true, false])
       isSpent ? { error: { message: /corrected already/ } } : { corrections: [] },
     )
   })
+
+t.test('the late save of a resumed session that has moved nothing is not outdated', async (t) => {
+  const { a, b, load, login, mesh, open, saved } = await network(t)
+  const { number: _ofDisk, ...disk } = await saved(a, await login(a, { held: 64 }), 'insert', 4)
+  const { number: _ofResumed, ...resumed } = await load(a, disk)
+  await load(b, disk)
+  await mesh.pass(60_000)
+  t.match(await open(a, { ...resumed, closed: true }), { error: undefined, outdated: undefined })
+})
+
+t.test('a save that is newer than all restored directories is refused', async (t) => {
+  const { a, b, c, login, logout, mesh, open, saved } = await network(t)
+  const ids = ['a', 'b', 'c']
+  const disks = [a, b, c].map((node) => coreOf(node).environment.disk)
+  async function restart(nodes: MeshNode[], meanwhile: () => Promise<unknown>, options = {}) {
+    await mesh.pass(3_000)
+    for (const node of nodes) await mesh.passUntil(node.stop())
+    await mesh.passUntil(meanwhile())
+    const started: MeshNode[] = []
+    for (const id of ids) started.push(await mesh.start(id, options))
+    await mesh.pass(30_000)
+    return started
+  }
+  await mesh.pass(15_000)
+  a.storage('vault').deposit('gem', 64)
+  const last = await logout(b, await login(b, await login(a, { held: 0 })))
+  const later = await restart([a, b, c], () =>
+    Promise.all(disks.map((disk) => copyDirectory(disk, '/backup'))),
+  )
+  const newest = await saved(later[0]!, await login(later[0]!, last), 'take')
+  const [restored] = await restart(later, async () => {}, { dataDir: '/backup', onlyCopy: true })
+  t.match(await open(restored!, newest), { error: { code: 'SAVE_UNVERIFIABLE' } })
+})
+
+t.test('an accepted copy ends the session that is still playing', async (t) => {
+  const { a, b, call, login, logout, mesh, saved } = await network(t)
+  await mesh.pass(20_000)
+  const copy = await logout(a, await login(a, { held: 64 }))
+  const playing = await saved(b, await login(b, copy), 'insert', 10)
+  await mesh.passUntil(a.saves.acceptances.accept(scope, LIMIT))
+  t.equal((await login(a, copy)).held, 64)
+  t.match(await call(b, move('insert', 'gem', 54, { session: playing.mark })), {
+    error: { code: 'SCOPE_CLOSED' },
+  })
+})

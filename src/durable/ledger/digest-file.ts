@@ -8,7 +8,7 @@ import { SegmentDigest } from './segment-digest.js'
 import { type Segment, type SeriesPlace, segmentPath } from './segments.js'
 
 /** Changes with the blocks' layout, and with the terms or hashes of their filters. */
-const DIGEST_VERSION = 2
+const DIGEST_VERSION = 3
 const HEADER_BYTES = 12
 
 export function digestPath({ directory, series }: SeriesPlace, number: number): string {

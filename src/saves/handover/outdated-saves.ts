@@ -1,4 +1,6 @@
 import { SaveUnverifiableError } from '../../base/model/errors.js'
+import { remember } from '../../base/util/remember.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 
@@ -34,6 +36,8 @@ interface ReplacedSave {
  */
 export class OutdatedSaves {
   private readonly replacedSaves = new Map<string, ReplacedSave>()
+  /** By its mark, the number of the first move of each session that a handover of an earlier save has undone. */
+  private readonly abandoned = new Map<string, number>()
   /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
   private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
 
@@ -69,11 +73,24 @@ export class OutdatedSaves {
     return isLate || this.wasAbandoned(mark) || log.hasLaterSave(mark.checkpoint)
   }
 
-  /** Whether this server has dropped the mark of an engine's session by handing over the save from which that was resumed. */
-  wasAbandoned(mark: SaveMark): boolean {
+  /**
+   * Remembers the sessions that were resumed from a save, before its handover drops their marks. That the log lacks a mark proves
+   * nothing by itself, since the data directory may have been restored.
+   */
+  abandonAfter({ scope, text }: MarkFacts): void {
     const { log } = this.parts
-    if (mark.kind !== 'remote' || mark.hasRevision || log.hasMark(mark.checkpoint)) return false
-    return log.newestMark(mark.checkpoint.scope)?.kind === 'finalised'
+    const marks = log.keptMarks(scope)
+    const later = marks.slice(marks.findIndex((mark) => mark.text === text) + 1)
+    for (const mark of later) {
+      const [first] = log.since(scope, mark)
+      if (first) remember(this.abandoned, mark.text, first.number, MAX_REMEMBERED)
+    }
+  }
+
+  /** Whether the save of an engine has moves of a session whose mark this server has dropped. */
+  wasAbandoned(mark: SaveMark): boolean {
+    if (mark.kind !== 'remote' || mark.hasRevision || this.parts.log.hasMark(mark.checkpoint)) return false
+    return mark.position > (this.abandoned.get(mark.checkpoint.text) ?? Number.POSITIVE_INFINITY)
   }
 
   /** Whether a session has loaded and replaced this very save. */
@@ -104,6 +121,12 @@ export class OutdatedSaves {
     this.reportCopy(mark, `was refused${cause}`)
     const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
     return new SaveUnverifiableError(save, `it is an outdated copy, which a later save has replaced${cause}`)
+  }
+
+  /** Reports a copy that waits for a server once, since its game keeps trying. */
+  waits({ checkpoint: { scope } }: SaveMark, serverId: string): void {
+    const message = `an outdated copy of the save of ${scope} cannot be corrected until server ${serverId} is back`
+    if (this.reports.outdated.get(scope)?.message !== message) this.report('outdated', { scope }, message)
   }
 
   loaded(mark: SaveMark): void {

@@ -291,6 +291,7 @@ export class SaveOwner {
     if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
     if (typeof verdict !== 'string') return verdict
 
+    if (save.kind === 'remote') outdated.abandonAfter(checkpoint)
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     if (remote && asker !== serverId) this.parts.games.oust(scope)

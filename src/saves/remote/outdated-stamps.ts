@@ -74,11 +74,12 @@ export class OutdatedStamps {
    * keeper's copy of their ledgers lacks.
    * @throws SaveOwnerUnavailableError
    */
-  requireNobodyAwaited({ checkpoint: { scope }, text }: SaveMark, doubts: readonly Doubt[]): void {
+  requireNobodyAwaited(mark: SaveMark, doubts: readonly Doubt[]): void {
     const away = doubts.filter(({ isAway }) => isAway).map(({ serverId }) => serverId)
     if (!doubts.every(({ serverId }) => away.includes(serverId))) return
+    this.parts.outdated.waits(mark, away[0]!)
     throw new SaveOwnerUnavailableError(
-      { scope, serverId: away[0]!, mark: text },
+      { scope: mark.checkpoint.scope, serverId: away[0]!, mark: mark.text },
       'unreachable',
       `it is an outdated copy, and its correction needs all ledgers: ${listDoubts(doubts)}`,
     )

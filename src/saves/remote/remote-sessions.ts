@@ -551,13 +551,13 @@ export class RemoteSessions {
       const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
       return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
     }
-    // The operator may have evened the items out, which no line of the scope shows.
-    if (acceptances.coversByScope(mark.checkpoint) && acceptances.use(mark.checkpoint)) return loadAccepted()
     const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, (session) =>
       this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
         outcomes?.at(-1),
       ),
     )
+    // The operator may have evened the items out, which no line of the scope shows.
+    if (acceptances.coversByScope(mark.checkpoint) && acceptances.use(mark.checkpoint)) return loadAccepted()
     if (doubts.length === 0) {
       const follows = this.outdatedStamps.latestNumber(save, lines)
       return { how: 'loaded', corrections: [], handedOver: mark, lacked: { mark, moves }, follows }
