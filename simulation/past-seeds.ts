@@ -212,6 +212,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [117993185378304, 'last-holder-hunt', 'an audit meets a duplicate while replicas are being folded'],
   [109676061327360, 'take-overs+lost', 'a disk is about to be lost while its held writes are being numbered'],
   [33573438455808, 'claimed-saves+lost', 'a player of a lost server would stay away'],
+  [20876043124736, 'repeated-ids+lost', 'a silent server loses a take outside sessions with its disk'],
   [221, 'repeated-ids+lost', 'a provisional withdrawal is compensated, and its server loses its disk'],
   [56, 'repeated-ids+lost', 'an unsaved compensation has the id of a saved withdrawal'],
 ]

@@ -1,4 +1,6 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
+import { partitionOfWorld, SHARED_PARTITION } from '../../src/durable/commit/partitions.js'
+import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { parseSaveMark } from '../../src/saves/core/save-mark.js'
 import { type Buyer, faultOfBuyer, SHOP } from '../checkers/ids-follow-saves.js'
@@ -170,7 +172,28 @@ export class Mall {
       // A crash may lose the withdrawal until it is durable.
       taken.most += withdrawal.amount
       await withdrawal.durable
-      if ((await withdrawal.settled) === 'confirmed') taken.least += withdrawal.amount
+      if ((await withdrawal.settled) !== 'confirmed') return
+      taken.least += withdrawal.amount
+      this.unlessLostWithDisk(server, node, buyer, withdrawal.amount)
+    })
+  }
+
+  /** A take outside a session waits for no peer. It is lost with its disk if no other server holds it, as the limits say. */
+  private unlessLostWithDisk(
+    server: Server<MeshNode>,
+    node: MeshNode,
+    { taken, world }: Buyer,
+    amount: bigint,
+  ): void {
+    const { run } = this
+    const name = world === undefined ? SHARED_PARTITION : partitionOfWorld(world)
+    const partition = coreOf(node).partition(name)!
+    const { replica } = partition.ownReplica
+    const number = partition.known(replica)
+    const holdsIt = (other: Server<MeshNode>) =>
+      other !== server && other.node && (coreOf(other.node).partition(name)?.known(replica) ?? 0) >= number
+    run.onLostDisk((lost) => {
+      if (lost === server && !run.cluster.servers.some(holdsIt)) taken.least -= amount
     })
   }
 }
