@@ -219,7 +219,8 @@ export function saveStores(kind: StoreKind): ArchivingSaveStores {
         signal,
         () => earlier.remove(id, signal),
       )
-      // A copy may have arrived meanwhile, or be left of a save that was removed by hand.
+      // A copy may have arrived or been queued meanwhile, or be left of a save that was removed by hand.
+      await earlier.awaitWaiting(signal)
       await earlier.remove(id, signal)
       return wasThere
     },

@@ -305,3 +305,20 @@ t.test('a deletion that is aborted or refused while copies wait leaves the earli
   await t.rejects(server.players.delete('player-0'), { code: 'SAVE_IN_USE' })
   t.equal((await server.players.earlier('player-0')).length, 1)
 })
+
+t.test('a player who logs out while her deletion waits leaves no earlier save', async (t) => {
+  const { root, start } = site(t)
+  const server = await start('lobby', { saves: join(root, 'saves') })
+  const others = await Promise.all(Array.from({ length: 50 }, (_, at) => server.logIn(`other-${at}`)))
+  const zed = await server.logIn('zed')
+  await Promise.all(others.map(({ session }) => session.close()))
+  const deleting = server.players.delete('zed').catch((error) => {
+    // Without a backlog of copies, the deletion may come before the logout.
+    if (error.code !== 'SAVE_IN_USE') throw error
+    return false
+  })
+  await zed.session.close()
+  t.equal((await deleting) || (await server.players.delete('zed')), true)
+  await server.logIn('zed')
+  t.same(await server.players.earlier('zed'), [])
+})
