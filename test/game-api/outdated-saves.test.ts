@@ -305,7 +305,7 @@ t.test('a save waits for a server that is away, and is corrected once that is ba
   t.match(await open(a, copy), {
     error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /has to wait for server b: .*did not answer/ },
   })
-  t.match(await findings(a), /cannot be corrected until server b is back/)
+  t.match(await findings(a), /has had to wait for server b/)
   mesh.heal()
   await mesh.pass(60_000)
   t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
@@ -409,3 +409,15 @@ t.test('an accepted copy ends the session that is still playing', async (t) => {
     error: { code: 'SCOPE_CLOSED' },
   })
 })
+
+t.test(
+  'the late save of a resumed session is corrected after its own server has resumed another',
+  async (t) => {
+    const { a, b, c, load, login, logout, moved, saved, stock } = await network(t)
+    const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+    const late = { ...(await moved(a, await load(a, disk), 'take')), closed: true }
+    await load(a, disk)
+    await logout(b, await login(b, disk))
+    t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+  },
+)

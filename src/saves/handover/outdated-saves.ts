@@ -125,7 +125,7 @@ export class OutdatedSaves {
 
   /** Reports a copy that waits for a server once, since its game keeps trying. */
   waits({ checkpoint: { scope } }: SaveMark, serverId: string): void {
-    const message = `an outdated copy of the save of ${scope} cannot be corrected until server ${serverId} is back`
+    const message = `an outdated copy of the save of ${scope} has had to wait for server ${serverId}, without whose ledger it cannot be corrected`
     if (this.reports.outdated.get(scope)?.message !== message) this.report('outdated', { scope }, message)
   }
 

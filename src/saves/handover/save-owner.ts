@@ -210,7 +210,10 @@ export class SaveOwner {
     const { scope } = checkpoint
     this.running.add(scope)
     try {
-      if (position !== undefined) log.requirePosition(checkpoint, position)
+      if (position !== undefined) {
+        log.requirePosition(checkpoint, position)
+        this.parts.outdated.abandonAfter(checkpoint)
+      }
       const untilMs = host.environment.clock.monotonicMs() + UNDO_BORROW_MS
       await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
