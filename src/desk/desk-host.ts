@@ -19,6 +19,7 @@ export interface DeskHost extends HistoryParts {
   readonly durableState: Pick<DurableState, 'ledger' | 'partitions'>
   readonly links: Pick<LinkManager, 'processes'>
   readonly recorder: Pick<LedgerRecorder, 'onBehalfOf' | 'restored'> | undefined
+  /** @internal The published declarations of `Saves` lack these members. */
   readonly saves: Pick<
     Saves,
     'closedMark' | 'hasSession' | 'isBusy' | 'itemParts' | 'lent' | 'logins' | 'stores'

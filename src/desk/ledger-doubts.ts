@@ -52,13 +52,11 @@ export async function doubtsAbout(
     // An opening is dated by the same clock as the period, so no guess about the save's time is needed.
     return openings.some((opening) => opening.serverId === serverId && meets(opening, period))
   }
-  const doubts: LedgerDoubt[] = shortfalls
-    .filter(concernsPlayer)
-    .map(({ cause, message, serverId }) => ({
-      serverId,
-      message: `server ${message}`,
-      isAway: cause === 'away',
-    }))
+  const doubts: LedgerDoubt[] = shortfalls.filter(concernsPlayer).map(({ cause, message, serverId }) => ({
+    serverId,
+    message: `server ${message}`,
+    isAway: cause === 'away',
+  }))
   for (const gap of gaps.filter(({ serverId, timeMs }) => timeMs >= sinceMsOn(serverId))) {
     const { reason, serverId } = gap
     if (await mayHideMoves(host, gap, openings, limit))

@@ -54,7 +54,7 @@ export interface LoginReadContext {
   readonly identified?: ((label: OpenedStore) => void) | undefined
 }
 
-/** @internal A compare-and-swap that replaces only the mark of a save, and only in the store with that identity. */
+/** A compare-and-swap that replaces only the mark of a save, and only in the store with that identity. */
 export interface MarkSwap {
   readonly store: StoreLabel
   readonly expected: string
@@ -62,7 +62,7 @@ export interface MarkSwap {
 }
 
 /**
- * @internal Makes the swap durably, and resolves to the JSON of the save's state. Undefined means that the swap has had no effect, and
+ * Makes the swap durably, and resolves to the JSON of the save's state. Undefined means that the swap has had no effect, and
  * never will.
  */
 export type ClaimSave = (

@@ -70,12 +70,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
     const look = () => {
       if (server.node !== node) return
       const holds = store.revision >= last || this.stage.mayGoBack(server)
-      this.stage.require(
-        'X5',
-        server,
-        holds,
-        `the strong keys go from revision ${last} to ${store.revision}`,
-      )
+      this.stage.require('X5', server, holds, `the strong keys go from revision ${last} to ${store.revision}`)
       last = store.revision
     }
     look()

@@ -47,11 +47,7 @@ t.test('only a server that is up to date tells a newcomer that its name is taken
     owner = undefined
     return true
   }
-  t.equal(
-    await answer({ nameOwner: () => owner, refreshNames }),
-    undefined,
-    'it first reads the strong keys',
-  )
+  t.equal(await answer({ nameOwner: () => owner, refreshNames }), undefined, 'it first reads the strong keys')
 })
 
 for (const hasEnded of [false, true])
