@@ -8,7 +8,7 @@ import { coreOf } from '../../src/node/internals.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
 import { COIN, dealers, move, told } from './dealers.js'
 
-const FIXTURE = new URL('../../../../test/durable/ledger/with-deals/records-1.ndjson', import.meta.url)
+const FIXTURE = new URL('../../../test/durable/ledger/with-deals/records-1.ndjson', import.meta.url)
 
 t.test('each player has a net line for a save, which only a search with deals gives', async (t) => {
   const { ann, bob, chest, give, node, until } = await dealers(t)
