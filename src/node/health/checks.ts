@@ -378,12 +378,12 @@ export const CHECKS = {
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept` with `--player <id>`, or `--world <id>` for a chest, lets a refused one load as it is.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load as it is, and `--world <id>` does so for a chest.',
       )
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        "This server's log lists every such save. Take doubled items back and give lost ones again, as with `silo-mesh storage withdraw` and `deposit`, and find out why the save is behind.",
+        "This server's log lists every such save. Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why the save is behind.",
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst
