@@ -15,3 +15,19 @@ for (const isStopping of [false, true])
     await Promise.all([...Array.from({ length: chunks }, () => take('chunk')), take('player')])
     t.equal(served.indexOf('player'), isStopping ? MAX_CONCURRENT_STORE_CALLS : chunks)
   })
+
+t.test('four times as many calls run at once if their store batches them', async (t) => {
+  for (const [isBatched, most] of [
+    [false, 64],
+    [true, 256],
+  ] as const) {
+    const limiter = new StoreLimiter(createRealEnvironment().scheduler)
+    let started = 0
+    const work = async () => ++started
+    const calls = Array.from({ length: 300 }, () =>
+      limiter.take(work, new AbortController().signal, { isBatched }),
+    )
+    t.equal(started, most)
+    await Promise.all(calls)
+  }
+})

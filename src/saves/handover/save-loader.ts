@@ -94,7 +94,9 @@ export class SaveLoader {
     private readonly channel: HandoverChannel,
     private readonly scope: string,
     private readonly game: LoadingGame,
-    private readonly options: Partial<Pick<CheckedSaveOptions, 'acceptsRetired' | 'refusesPlayed'>> &
+    private readonly options: Partial<
+      Pick<CheckedSaveOptions, 'acceptsRetired' | 'claim' | 'refusesPlayed'>
+    > &
       Pick<
         CheckedSaveOptions,
         | 'accept'
@@ -182,7 +184,7 @@ export class SaveLoader {
     // An abort need not wait for a store that hangs, since no move follows a claim that takes effect late.
     const { signal = this.game.stopped } = this.options
     return this.parts.storeLimiter
-      .take(() => this.game.read(signal), signal)
+      .take(() => this.game.read(signal), signal, { isBatched: this.options.claim !== undefined })
       .finally(() => this.requireWanted())
   }
 

@@ -2,9 +2,15 @@ import type { Scheduler, Timer } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
 
 /** The most sessions of a node that use their stores at once, apart from those whose calls hang. */
-export const MAX_CONCURRENT_STORE_CALLS = 256
+export const MAX_CONCURRENT_STORE_CALLS = 64
+/** What a call counts whose store answers many of them with one statement. Any other store may serve its calls one by one. */
+const BATCHED_WEIGHT = 1 / 4
 /** If no permit is returned for this long while others wait, the present ones stop counting towards the limit. */
 const HANG_TIMEOUT_MS = 1_000
+
+interface Permit {
+  readonly weight: number
+}
 
 /**
  * A semaphore that limits how many sessions of a node use their stores at once. A shutdown saves thousands of them at
@@ -13,7 +19,9 @@ const HANG_TIMEOUT_MS = 1_000
  */
 export class StoreLimiter {
   /** The permits that count towards the limit. Each is removed when its work ends or seems to hang. */
-  private readonly running = new Set<object>()
+  private readonly running = new Set<Permit>()
+  /** The sum of their weights. */
+  private load = 0
   /** The waiting calls, oldest first and at most one for each session. Each is removed when it begins or its signal fires. */
   private readonly waiting = new Set<() => void>()
   /** The waiting calls of low priority. */
@@ -35,24 +43,32 @@ export class StoreLimiter {
   async take<Result>(
     work: () => Promise<Result>,
     signal: AbortSignal,
-    { isLastOfWorld = false } = {},
+    { isBatched = false, isLastOfWorld = false } = {},
   ): Promise<Result> {
-    const permit = {}
-    if (this.running.size < MAX_CONCURRENT_STORE_CALLS) this.running.add(permit)
+    const permit = { weight: isBatched ? BATCHED_WEIGHT : 1 }
+    if (this.load < MAX_CONCURRENT_STORE_CALLS) this.grant(permit)
     else
       await this.waitFor(permit, isLastOfWorld && this.isStopping ? this.lowPriority : this.waiting, signal)
     try {
       return await work()
     } finally {
-      if (this.running.delete(permit)) this.admit()
+      if (this.running.delete(permit)) {
+        this.load -= permit.weight
+        this.admit()
+      }
     }
   }
 
-  private waitFor(permit: object, queue: Set<() => void>, signal: AbortSignal): Promise<void> {
+  private grant(permit: Permit): void {
+    this.running.add(permit)
+    this.load += permit.weight
+  }
+
+  private waitFor(permit: Permit, queue: Set<() => void>, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const begin = () => {
         unlisten()
-        this.running.add(permit)
+        this.grant(permit)
         resolve()
       }
       queue.add(begin)
@@ -67,7 +83,7 @@ export class StoreLimiter {
   private admit(): void {
     for (const queue of [this.waiting, this.lowPriority])
       for (const begin of queue) {
-        if (this.running.size >= MAX_CONCURRENT_STORE_CALLS) break
+        if (this.load >= MAX_CONCURRENT_STORE_CALLS) break
         queue.delete(begin)
         begin()
       }
@@ -80,6 +96,7 @@ export class StoreLimiter {
   private watchForHangs(): void {
     this.timer ??= this.scheduler.after(HANG_TIMEOUT_MS, () => {
       this.running.clear()
+      this.load = 0
       this.admit()
     })
   }

@@ -189,7 +189,9 @@ export class SaveWriter {
     verdict: StoreVerdict
     found?: string | null | undefined
   }> {
-    const { event } = await this.parts.storeLimiter.take(() => this.read(), this.game.stopped)
+    const { event } = await this.parts.storeLimiter.take(() => this.read(), this.game.stopped, {
+      isBatched: this.options.claim !== undefined,
+    })
     if (event.kind !== 'read') return { verdict: { kind: 'unchanged' } }
     const known = { session: this.session.id, loaded: this.loaded, sent }
     return {
@@ -229,7 +231,10 @@ export class SaveWriter {
       }
     }
     const isLastOfWorld = isLast && 'world' in scopeOfKey(this.session.key)
-    return this.parts.storeLimiter.take(exchange, this.game.stopped, { isLastOfWorld })
+    return this.parts.storeLimiter.take(exchange, this.game.stopped, {
+      isBatched: this.options.claim !== undefined,
+      isLastOfWorld,
+    })
   }
 
   /** @throws SaveCallbackError */
