@@ -269,7 +269,7 @@ export type { StateGroup, StateOptions } from './node/api/state.js'
 
 export type { Lock, LockOptions } from './base/model/lock.js'
 export { type Position, WorldPosition } from './base/model/world-position.js'
-export type { StrongOptions } from './consensus/group/strong-store.js'
+export type { StrongOptions } from './consensus/group/strong-keys.js'
 export { type Anchor, type AnchorContent, decodeAnchor } from './consensus/registry/anchor.js'
 export type { NearestOptions, WorldBox } from './consensus/registry/anchor-search.js'
 export type {

@@ -1,4 +1,4 @@
-import type { StrongStore } from '../../src/consensus/group/strong-store.js'
+import type { StrongKeys } from '../../src/consensus/group/strong-keys.js'
 import { MeshNode } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { serveParent } from './child.js'
@@ -31,7 +31,7 @@ function running(): MeshNode {
 }
 
 /** The store below anchors, transfers and locks, so that like is compared with like. */
-function store(): StrongStore {
+function store(): StrongKeys {
   return coreOf(running()).strong
 }
 

@@ -32,6 +32,7 @@ import { oneGroup } from './one-group.js'
 import { oneLeaderPerTerm } from './one-leader-per-term.js'
 import { outcomes } from './outcomes.js'
 import { persistedFirst } from './persisted-first.js'
+import { reclaimedOnce } from './reclaimed-once.js'
 import { registryWhole } from './registry-whole.js'
 import { restoredMembers } from './restored-members.js'
 import { rightsHandedOver } from './rights-handed-over.js'
@@ -44,7 +45,6 @@ import { storedCells } from './stored-cells.js'
 import { strongEvents } from './strong-events.js'
 import { strongLinearizable } from './strong-linearizable.js'
 import { strongWritesKept } from './strong-writes-kept.js'
-import { takenOverOnce } from './taken-over-once.js'
 import { timesToLive } from './times-to-live.js'
 import { totalsTrue } from './totals-true.js'
 import { transferRates } from './transfer-rates.js'
@@ -59,7 +59,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   fewIncarnations,
   restoredMembers,
   foldsComplete,
-  takenOverOnce,
+  reclaimedOnce,
   persistedFirst,
   equalVectors,
   vectorsAdvance,

@@ -3,7 +3,7 @@ import { ANCHOR_PREFIX } from '../../src/consensus/registry/keys.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Run } from '../run/run.js'
-import { strongStoreOf } from '../strong/access.js'
+import { strongKeysOf } from '../strong/access.js'
 import type { Checker } from './checker.js'
 
 const EDGE = 2 ** 31 - 1
@@ -15,7 +15,7 @@ export function anchorsFound(run: Run): Checker {
     for (const { name, node, number } of run.cluster.servers) {
       // A search is refused before the first load.
       if (node === undefined || !coreOf(node).hasLoaded) continue
-      const anchors = strongStoreOf(node).list(ANCHOR_PREFIX).map(anchorOf)
+      const anchors = strongKeysOf(node).list(ANCHOR_PREFIX).map(anchorOf)
       for (const world of new Set(anchors.map((anchor) => anchor.world))) {
         run.checked('H3')
         const expected = idsOf(anchors.filter((anchor) => anchor.world === world))

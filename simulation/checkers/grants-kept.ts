@@ -64,7 +64,7 @@ export function grantsKept(run: Run): Checker {
       // The world was dropped: others have its grants.
       if (partition === undefined) continue
       // Grants to a retired receiver now name its successor instead.
-      if (partition.folds.isTakenElsewhere(answer.receiver) || partition.folds.isRetired(answer.receiver))
+      if (partition.folds.isReclaimedElsewhere(answer.receiver) || partition.folds.isRetired(answer.receiver))
         continue
       let kept = grantedBy(partition, answer)
       for (const amount of passed.get(keyOfPasses(answer))?.values() ?? []) kept += amount

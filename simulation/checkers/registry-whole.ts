@@ -1,7 +1,7 @@
 import { ANCHOR_PREFIX, lastSegment } from '../../src/consensus/registry/keys.js'
 import { TRANSFERS } from '../../src/consensus/registry/transfer-records.js'
 import type { Run } from '../run/run.js'
-import { strongStoreOf } from '../strong/access.js'
+import { strongKeysOf } from '../strong/access.js'
 import type { Checker } from './checker.js'
 
 /**
@@ -15,7 +15,7 @@ export function registryWhole(run: Run): Checker {
       for (const server of run.cluster.servers) {
         if (server.node === undefined) continue
         const problem = brokenRule(
-          strongStoreOf(server.node)
+          strongKeysOf(server.node)
             .list('')
             .map(({ key, value }) => [key, new TextDecoder().decode(value)]),
         )

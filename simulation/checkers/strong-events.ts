@@ -1,6 +1,6 @@
 import { ANCHOR_PREFIX } from '../../src/consensus/registry/keys.js'
 import type { Run } from '../run/run.js'
-import { strongStoreOf } from '../strong/access.js'
+import { strongKeysOf } from '../strong/access.js'
 import type { Checker } from './checker.js'
 
 interface Subscriber {
@@ -29,7 +29,7 @@ export function strongEvents(run: Run): Checker {
       for (const server of run.cluster.servers) {
         const subscriber = subscribers.get(`${server.number} ${server.generation}`)
         if (server.node === undefined || subscriber === undefined) continue
-        const strong = strongStoreOf(server.node)
+        const strong = strongKeysOf(server.node)
         for (const { id, calledUs } of run.strong.anchors.values()) {
           const told = subscriber.exists.get(id)
           const isThere = strong.get(ANCHOR_PREFIX + id) !== undefined

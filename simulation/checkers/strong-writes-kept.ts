@@ -1,7 +1,7 @@
 import { ANCHOR_PREFIX, TRANSFER_PREFIX } from '../../src/consensus/registry/keys.js'
 import { losesStrongKeys } from '../run/for-backends.js'
 import type { Run } from '../run/run.js'
-import { strongStoreOf } from '../strong/access.js'
+import { strongKeysOf } from '../strong/access.js'
 import type { CreatedEntity, CreatedTransfer } from '../strong/history.js'
 import type { Checker } from './checker.js'
 
@@ -13,7 +13,7 @@ export function strongWritesKept(run: Run): Checker {
       if (losesStrongKeys(run.options)) return
       for (const server of run.cluster.servers) {
         if (server.node === undefined) continue
-        const strong = strongStoreOf(server.node)
+        const strong = strongKeysOf(server.node)
         for (const { key, value, server: writer } of run.strong.acknowledged) {
           const found = strong.get(key)
           run.checked('RAFT-13')

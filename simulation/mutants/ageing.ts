@@ -1,5 +1,5 @@
 import { DepartureRefusedError } from '../../src/base/model/errors.js'
-import type { StrongStore } from '../../src/consensus/group/strong-store.js'
+import type { StrongKeys } from '../../src/consensus/group/strong-keys.js'
 import { HOLDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { unchanged } from '../../src/consensus/registry/values.js'
 import type { ReplicatorPorts } from '../../src/mesh/gossip/core/ports.js'
@@ -41,14 +41,14 @@ export const ageingMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'a-takeover-compares-every-report',
+    name: 'a-reclaim-compares-every-report',
     invariant: 'N4',
     apply(run) {
       run.override(Retiring.prototype, 'mayDefer', () => () => false)
-      run.override(RetirementSteps.prototype, 'takeOver', (takeOver) => {
+      run.override(RetirementSteps.prototype, 'reclaim', (reclaim) => {
         return function (this: RetirementSteps, server, ...rest) {
-          const { store } = this as unknown as { store: StrongStore }
-          const transaction = takeOver.call(this, server, ...rest)
+          const { store } = this as unknown as { store: StrongKeys }
+          const transaction = reclaim.call(this, server, ...rest)
           const reports = store.list(`${HOLDING_PREFIX}${server}/`).map(({ key }) => unchanged(store, key))
           return { ...transaction, comparisons: [transaction.comparisons![0]!, ...reports] }
         }

@@ -41,7 +41,7 @@ export const foldMutants: readonly Mutant[] = [
     weather: { restore: 8 },
     replaceOptions: (drawn) => ({ ...manyDeposits(drawn), ...foldsSoon(drawn) }),
     apply: (run) => {
-      run.override(FoldIndex.prototype, 'rowsToTakeOver', (original) => {
+      run.override(FoldIndex.prototype, 'rowsToReclaim', (original) => {
         return function* (this: FoldIndex, entry, number) {
           const rows = [...original.call(this, entry, number)]
           yield* rows.slice(0, rows.length - 1)

@@ -27,7 +27,7 @@ function discarding(name: string, isDiscarded: (member: string, mesh: SeenMesh) 
 }
 
 export const retirementMutants: readonly Mutant[] = [
-  discarding('a-takeover-ignores-the-report-of-a-lost-member', (member, mesh) => member !== mesh.self),
+  discarding('a-reclaim-ignores-the-report-of-a-lost-member', (member, mesh) => member !== mesh.self),
   discarding('a-new-server-replaces-a-higher-report', (member, mesh) => member === mesh.self),
   {
     ...missingWrites,

@@ -3,7 +3,7 @@ import type { Operation } from '../../src/consensus/kv/commands.js'
 import { isUpTo } from '../../src/state/model/fold.js'
 import type { Books, MoveKind, Moves } from './books.js'
 import type { Oversight } from './oversights.js'
-import { Proposals, takeoversIn } from './proposals.js'
+import { Proposals, reclaimsIn } from './proposals.js'
 import { Redirects } from './redirects.js'
 import type { Server } from './server.js'
 import type { StrongLog } from './strong-log.js'
@@ -19,7 +19,7 @@ export type Circumstance =
   | 'unknown-holder'
   | 'outdated-report'
   | 'claim-and-retirement'
-  | 'lost-takeover'
+  | 'lost-reclaim'
   | 'lost-fold'
   | 'only-newcomers'
 
@@ -56,7 +56,7 @@ export class Circumstances {
   /** One for each claim or fold of a server's own past. */
   private readonly claims: { readonly by: ReplicaId; readonly former: ReplicaId }[] = []
   /** For each retirement's last replica, the write with which its latest heir has completed the fold. */
-  private readonly takeovers = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
+  private readonly reclaims = new Map<ReplicaId, { readonly heir: ReplicaId; readonly number: number }>()
   /** One for each claim or fold. */
   private readonly circles = { ofClaimants: [] as Circle[], ofHeirs: [] as Circle[] }
   /** The moves that the folds of each replica carry. */
@@ -135,7 +135,7 @@ export class Circumstances {
   }
 
   /** A server has claimed the rights of `last`, has settled a withdrawal of it, or has begun to fold it. */
-  tookOver(at: Server, last: ReplicaId): void {
+  reclaimed(at: Server, last: ReplicaId): void {
     const isHeir = at.partitions.gone.has(last) || serverOfReplica(last) !== at.name
     this.findOverlooked(at, isHeir ? last : at.replica, isHeir)
     this.findSeparateCircles(at, last, isHeir)
@@ -148,7 +148,7 @@ export class Circumstances {
   proposed(at: Server, operations: readonly Operation[]): void {
     this.proposals.note(at, operations)
     // If no member has reported a write, the takeover ends the retirement without an heir or a fold.
-    for (const { last, phase } of takeoversIn(operations, at))
+    for (const { last, phase } of reclaimsIn(operations, at))
       if (phase === 'over')
         this.findOverlooked(at, last, true, this.proposals.strangersTo(at, last, this.servers()))
   }
@@ -160,30 +160,30 @@ export class Circumstances {
     this.folded.set(at.replica, moves)
     const taken = at.partition.replicas().flatMap(({ replica }) => (isUpTo(replica, last) ? replica : []))
     this.foldedReplicas.set(at.replica, [...(this.foldedReplicas.get(at.replica) ?? []), ...taken])
-    this.tookOver(at, last)
+    this.reclaimed(at, last)
   }
 
   /** A server has confirmed or compensated a provisional withdrawal that `maker` has made. */
   decided(at: Server, maker: ReplicaId): void {
     const isFormer = maker !== at.replica && isUpTo(maker, at.replica)
-    if (isFormer && !at.partitions.gone.has(maker)) this.tookOver(at, maker)
+    if (isFormer && !at.partitions.gone.has(maker)) this.reclaimed(at, maker)
   }
 
   released({ partitions, replica }: Server, last: ReplicaId, doneAt: number): void {
-    if (partitions.gone.has(last)) this.takeovers.set(last, { heir: replica, number: doneAt })
+    if (partitions.gone.has(last)) this.reclaims.set(last, { heir: replica, number: doneAt })
   }
 
   /** Call it when a disk is lost or replaced, and when a server learns of the end of a retirement. */
-  findLostTakeovers(): void {
+  findLostReclaims(): void {
     const servers = this.servers()
-    for (const [last, { heir, number }] of this.takeovers) {
+    for (const [last, { heir, number }] of this.reclaims) {
       const isOver = servers.some(({ partitions }) => partitions.gone.isRetired(last))
       const isHeld = servers.some(
         ({ partition }) => partition.known(heir) >= number || partition.folds.isReleased(heir),
       )
       if (isOver && !isHeld)
         this.overlooked({
-          hole: 'lost-takeover',
+          hole: 'lost-reclaim',
           moves: (books) => books.madeBy((by) => isUpTo(by, last)) | books.upTo(heir, number),
         })
     }

@@ -17,7 +17,7 @@ export const EXCUSES: Excuses = {
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
   'claim-and-retirement': [...TOO_MANY, 'stuck'],
-  'lost-takeover': TOO_MANY,
+  'lost-reclaim': TOO_MANY,
   'lost-fold': TOO_MANY,
   // The result is that of any other claim which a retirement overlooks.
   'only-newcomers': [...TOO_MANY, 'stuck'],

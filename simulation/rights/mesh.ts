@@ -108,7 +108,7 @@ export class Mesh implements Surroundings {
 
   private countLosses(): void {
     this.books.keepOnly(this.held)
-    this.circumstances.findLostTakeovers()
+    this.circumstances.findLostReclaims()
     this.circumstances.findLostFolds(this.books.sum('overdraw', this.books.seen) > 0)
   }
 

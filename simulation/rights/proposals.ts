@@ -27,7 +27,7 @@ export class Proposals {
       const key = `${name} ${at.replica}`
       if (isReport && !this.metBefore.has(key)) this.metBefore.set(key, metBy(at))
     }
-    for (const { last, phase } of takeoversIn(operations, at))
+    for (const { last, phase } of reclaimsIn(operations, at))
       if (phase === 'taken')
         this.byEntry.set(operations, {
           server: serverOfReplica(last),
@@ -54,7 +54,7 @@ export class Proposals {
 }
 
 /** Returns the entries with which a proposal moves retirements on from the phase 'fenced'. */
-export function takeoversIn(operations: readonly Operation[], { records }: Server): Retirement[] {
+export function reclaimsIn(operations: readonly Operation[], { records }: Server): Retirement[] {
   return operations.flatMap((operation) => {
     if (operation.kind !== 'put' || !operation.key.startsWith(RETIREMENT_PREFIX)) return []
     if (records.get(operation.key.slice(RETIREMENT_PREFIX.length))?.phase !== 'fenced') return []

@@ -207,7 +207,7 @@ function tell(mesh: Mesh, from: Server, to: Server): void {
 function apply(mesh: Mesh, at: Server): boolean {
   if (!at.store.isBehind || !at.hasMajority) return false
   at.store.catchUp()
-  mesh.circumstances.findLostTakeovers()
+  mesh.circumstances.findLostReclaims()
   at.journal.records.push({ revision: at.store.revision })
   at.mayStand = false
   at.startup.progressed()
@@ -238,7 +238,7 @@ function tick(mesh: Mesh, at: Server): boolean {
     const earlier = Number(before.get(replica) ?? 0)
     const total = Number(grantedTo(replica))
     if (total < earlier) {
-      mesh.circumstances.tookOver(at, replica)
+      mesh.circumstances.reclaimed(at, replica)
       claimed += earlier - total
     } else if (total > earlier) {
       mesh.circumstances.found.add('claim-given-back')

@@ -1,9 +1,9 @@
 import type {
   StrongChange,
-  StrongStore,
+  StrongKeys,
   StrongTransaction,
   TransactionResult,
-} from '../../src/consensus/group/strong-store.js'
+} from '../../src/consensus/group/strong-keys.js'
 import type { Operation } from '../../src/consensus/kv/commands.js'
 import { type KeyValue, KeyValueStore } from '../../src/consensus/kv/key-value-store.js'
 import { Leases } from '../../src/consensus/kv/leases.js'
@@ -25,7 +25,7 @@ export class StrongLog {
 }
 
 /** One server's copy of the strong keys. It lags behind the log, and its calls stay unanswered, until `catchUp`. */
-export class LogFollower implements StrongStore {
+export class LogFollower implements StrongKeys {
   revision = 0
   private readonly keys = new KeyValueStore()
   private listener: ((change: StrongChange) => void) | undefined

@@ -10,7 +10,7 @@ export function watchLateMembers(run: Run): (last: string, server: string) => bo
   run.override(Retiring.prototype, 'next', (original) => {
     return function (this: Retiring, server, mesh) {
       const step = original.call(this, server, mesh)
-      if (step?.do === 'take-over') asked.set(this.entries.get(server)!.last, new Set(mesh.members.keys()))
+      if (step?.do === 'reclaim') asked.set(this.entries.get(server)!.last, new Set(mesh.members.keys()))
       return step
     }
   })

@@ -1,10 +1,10 @@
 import type { StrongGroup } from '../../src/consensus/group/strong-group.js'
-import type { StrongStore } from '../../src/consensus/group/strong-store.js'
+import type { StrongKeys } from '../../src/consensus/group/strong-keys.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 
 /** The strong keys below a node's anchors, transfers and locks: only the simulator looks at it directly. */
-export function strongStoreOf(node: MeshNode): StrongStore {
+export function strongKeysOf(node: MeshNode): StrongKeys {
   return coreOf(node).registry.parts.store
 }
 

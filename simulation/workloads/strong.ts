@@ -2,7 +2,7 @@ import { OutcomeUnknownError } from '../../src/base/model/errors.js'
 import type { Lock } from '../../src/base/model/lock.js'
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
 import { uuidV7 } from '../../src/base/util/uuid.js'
-import type { TransactionResult } from '../../src/consensus/group/strong-store.js'
+import type { TransactionResult } from '../../src/consensus/group/strong-keys.js'
 import { SILENT_LINK_MS } from '../../src/mesh/link/open-link.js'
 import { inspect } from '../../src/node/inspect.js'
 import { coreOf } from '../../src/node/internals.js'
@@ -12,7 +12,7 @@ import type { Server } from '../cluster/server.js'
 import type { Fault } from '../faults/fault.js'
 import { losesStrongKeys } from '../run/for-backends.js'
 import { type Run, textOf } from '../run/run.js'
-import { strongStoreOf } from '../strong/access.js'
+import { strongKeysOf } from '../strong/access.js'
 import { hasCode } from './counters.js'
 import type { Workload } from './workload.js'
 
@@ -140,7 +140,7 @@ function write(asked: Asked, key: string, value: string): void {
   const { run, server, node } = asked
   const operation = run.strong.begin(key, server.number, { kind: 'write', value })
   const success = [{ kind: 'put', key, value: bytesOf(value), lease: 0 } as const]
-  const promise = noted(asked, value, strongStoreOf(node).transact({ success }, { timeoutMs: TIMEOUT_MS }))
+  const promise = noted(asked, value, strongKeysOf(node).transact({ success }, { timeoutMs: TIMEOUT_MS }))
   run.ask(server, `put ${key} ${value}`, promise, (error) => {
     if (error !== undefined) {
       sort(asked, 'put', error, operation.refused)
@@ -154,7 +154,7 @@ function write(asked: Asked, key: string, value: string): void {
 /** Replaces the value that this server sees, which may be old. */
 function compareAndSet(asked: Asked, key: string, value: string): void {
   const { run, server, node } = asked
-  const store = strongStoreOf(node)
+  const store = strongKeysOf(node)
   const seen = store.get(key)
   const expected = seen && textFrom(seen.value)
   const operation = { kind: 'compare-and-set', expected, value } as const
@@ -178,7 +178,7 @@ function compareAndSet(asked: Asked, key: string, value: string): void {
 
 function read(asked: Asked, key: string, timeoutMs = TIMEOUT_MS, done?: (error: unknown) => void): void {
   const { run, server, node } = asked
-  const store = strongStoreOf(node)
+  const store = strongKeysOf(node)
   const open = run.strong.begin(key, server.number, { kind: 'read', value: undefined })
   const promise = store.barrier({ timeoutMs }).then(() => {
     const found = store.get(key)
@@ -200,7 +200,7 @@ export function append(
   const { run, server, node } = asked
   const key = `log/${value}`
   const success = [{ kind: 'put', key, value: bytesOf(value), lease: 0 } as const]
-  const promise = noted(asked, value, strongStoreOf(node).transact({ success }, { timeoutMs }))
+  const promise = noted(asked, value, strongKeysOf(node).transact({ success }, { timeoutMs }))
   run.ask(server, `append ${value}`, promise, (error) => {
     done?.(error)
     if (error !== undefined) {

@@ -9,7 +9,7 @@ import { startOffline } from './offline-node.js'
 import type { NewIdentity } from './restore-saves.js'
 
 /** Several times what taking over a cell needs. */
-const TAKEOVER_MS_A_CELL = 1
+const RECLAIM_MS_A_CELL = 1
 const RECOVERY_MS = 300_000
 
 interface Recovery {
@@ -69,7 +69,7 @@ export async function recoverMesh(
     await retirements.markRestored({ replica, kept, formerGroups }, RECOVERY_MS)
     const isDone = () => recovering.status().retiring.length === 0
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
-    const limitMs = RECOVERY_MS + cells * TAKEOVER_MS_A_CELL
+    const limitMs = RECOVERY_MS + cells * RECLAIM_MS_A_CELL
     if (staysAlone)
       await requireRecovered(
         environment,

@@ -1,7 +1,7 @@
 import { OverloadedError } from '../base/model/errors.js'
 import type { Scheduler, Timer } from '../base/ports/environment.js'
 import { pause } from '../base/util/deadline.js'
-import type { StrongOptions } from '../consensus/group/strong-store.js'
+import type { StrongOptions } from '../consensus/group/strong-keys.js'
 import type { RegistryDelegate } from '../game-files/registries/registry-delegate.js'
 import type { KeptRow, RegistryOptions } from '../game-files/registries/registry-options.js'
 import {

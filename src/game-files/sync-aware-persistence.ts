@@ -11,7 +11,7 @@ import { requireKnownOptions } from '../base/model/options.js'
 import type { SyncProvider } from '../base/model/sync-provider.js'
 import type { Environment } from '../base/ports/environment.js'
 import { nextTurn } from '../base/util/next-turn.js'
-import { strongStoreAccess } from '../node/access/strong-store.js'
+import { strongKeysAccess } from '../node/access/strong-keys.js'
 import { MeshSyncProvider } from '../node/provider/mesh-sync-provider.js'
 import { realRandom } from '../platform/real-environment.js'
 import { ClusterCopies, type ClusterCopy } from './cluster-copies.js'
@@ -465,7 +465,7 @@ function copyOf(held: Held<unknown> | undefined, writer: string): StateCopy[] {
 
 function environmentOf(provider: unknown): Environment | undefined {
   const hasNode = provider instanceof MeshSyncProvider && provider.connected
-  return hasNode ? strongStoreAccess(provider.node).environment : undefined
+  return hasNode ? strongKeysAccess(provider.node).environment : undefined
 }
 
 /** The host may recognise its error by identity, class or code, so only the message grows. */

@@ -93,7 +93,7 @@ export interface SaveParts extends CheckpointParts {
   /** Waits for that. @throws NotRunningError, AbortedError */
   readonly awaitFirstLink: (signal: AbortSignal) => Promise<void>
   /** Whether loads wait for the Raft group, as they do while `mayReportStand`, while a restore of the whole mesh may be unknown here, and briefly after every restart. */
-  readonly awaitsStrongStore: () => boolean
+  readonly awaitsStrongKeys: () => boolean
   /** The part of that which only an operator may be able to end: this server was restored alone, and has not found its mesh. */
   readonly isRejoining: () => boolean
   /** Whether a server of that name has ever been retired or has left. */

@@ -53,7 +53,7 @@ async function lostMesh(t: Test, oldestFirst: readonly Name[]) {
   return { anchors, backupOf, restore, start }
 }
 
-async function takeOver(servers: readonly Served[]): Promise<void> {
+async function reclaim(servers: readonly Served[]): Promise<void> {
   for (const server of servers) {
     await until(() => !server.node.status().numberingHeld)
     await until(async () => (await server.run(['reclaim'])).exitCode, { is: 0 })
@@ -155,7 +155,7 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
         if (lost.length > 0)
           await until(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode, { is: 0 })
       }
-      await takeOver([...servers.values()])
+      await reclaim([...servers.values()])
       const logOf = way === 'together' ? oldestFirst.at(-1)! : chosen
       const diamonds = DIAMONDS_A_ROUND * BigInt(oldestFirst.length)
       await expectWorking(

@@ -8,7 +8,7 @@ import {
   SyncAwareAnchorRegistry,
   SyncAwarePersistence,
 } from '../../src/index.js'
-import { strongStoreAccess } from '../../src/node/access/strong-store.js'
+import { strongKeysAccess } from '../../src/node/access/strong-keys.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 import { delayedBackend, type Way } from '../backends/memory/delayed-backend.js'
 import { gameOn, storedItems } from '../desk/game.js'
@@ -268,7 +268,7 @@ const OF_PLAYERS: Record<string, Prepare> = {
 const ALONE: Record<string, Prepare> = {
   ...OF_PLAYERS,
   async 'a lock of the game API'({ node }) {
-    const locks = new RemoteLocks(node, strongStoreAccess(node).environment.scheduler)
+    const locks = new RemoteLocks(node, strongKeysAccess(node).environment.scheduler)
     return (limit) => locks.acquire({ ...limit, holder: 'game', key: 'auction', leaseMs: 1_000 })
   },
   'home.move':

@@ -5,7 +5,7 @@ import { readDefinition } from '../../../src/consensus/registry/storages.js'
 import { transferOf } from '../../../src/consensus/registry/transfer.js'
 import { CONTAINER_TRANSFERS, TRANSFERS } from '../../../src/consensus/registry/transfer-records.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
-import { strongStoreOf } from '../../strong/access.js'
+import { strongKeysOf } from '../../strong/access.js'
 
 export const KINDS = ['anchors', 'transfers', 'storages', 'hoppers'] as const
 export type Kind = (typeof KINDS)[number]
@@ -19,7 +19,7 @@ export interface Row {
 
 /** Reads a node's copy of the strong keys, synchronously and without the code that the workload judges. */
 export function entitiesOf(node: MeshNode, kind: Kind): Row[] {
-  const store = strongStoreOf(node)
+  const store = strongKeysOf(node)
   switch (kind) {
     case 'anchors':
       return store.list(ANCHOR_PREFIX).map(anchorOf)

@@ -1,6 +1,6 @@
 import type { EntityChange } from '../../../src/consensus/registry/feed.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
-import { strongStoreOf } from '../../strong/access.js'
+import { strongKeysOf } from '../../strong/access.js'
 import type { Deeds } from './deeds.js'
 import { byId, differenceOf, entitiesOf, type Row } from './entities.js'
 import { type Feature, follow, type Host, type Stage } from './stage.js'
@@ -29,7 +29,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
 
   /** Called just before a stop that no fault disturbs. */
   stopping(server: Host): void {
-    this.#stoppedAt.set(server, strongStoreOf(server.node!).revision)
+    this.#stoppedAt.set(server, strongKeysOf(server.node!).revision)
   }
 
   settle(): Promise<void> {
@@ -42,7 +42,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
 
   #watch(server: Host, node: MeshNode, watched: Watched): Map<string, Row> {
     const view = byId(entitiesOf(node, watched))
-    const startRevision = strongStoreOf(node).revision
+    const startRevision = strongKeysOf(node).revision
     let hasGoneBack = false
     follow<EntityChange<Row>>(node[watched].watch(), ({ entity, kind }) => {
       const known = view.get(entity.id)
@@ -64,7 +64,7 @@ export class Feeds implements Pick<Feature, 'start' | 'settle'> {
   }
 
   #watchRevision(server: Host, node: MeshNode): void {
-    const store = strongStoreOf(node)
+    const store = strongKeysOf(node)
     let last = this.#stoppedAt.get(server) ?? 0
     this.#stoppedAt.delete(server)
     const look = () => {

@@ -2,7 +2,7 @@ import { inspect } from '../../../src/node/inspect.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { Agreement } from '../../run/agreement.js'
-import { strongOf, strongStoreOf } from '../../strong/access.js'
+import { strongKeysOf, strongOf } from '../../strong/access.js'
 import { Auctions } from './auctions.js'
 import { Blueprints } from './blueprints.js'
 import { Deeds } from './deeds.js'
@@ -106,7 +106,7 @@ export class Mod {
   #whyNotWhole({ number }: Host, node: MeshNode): string | undefined {
     const { run, servers } = this.stage
     const first = servers[0]!.node!
-    if (strongStoreOf(node).revision !== strongStoreOf(first).revision) return 'has another revision'
+    if (strongKeysOf(node).revision !== strongKeysOf(first).revision) return 'has another revision'
     if (run.store) return undefined
     const raft = strongOf(node).status()?.raft
     if (!raft || inspect(node).groupId !== inspect(first).groupId) return 'is not in the group'

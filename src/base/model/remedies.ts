@@ -1,7 +1,7 @@
 import { flagOfScope } from './advised-commands.js'
 
 /** What an operator does about items that are locked because another copy of a data directory may still be in use. */
-export const TAKE_OVER_REMEDY =
+export const RECLAIM_REMEDY =
   'If the other copy is gone for good, run `silo-mesh reclaim` (in Node.js, `node.members.takeOver()`); in a container, set `onlyCopy` (`only_copy` in config.json)'
 
 /** A take-over cannot bring discarded checkpoints back, so this remedy also says how to avoid losing them. */

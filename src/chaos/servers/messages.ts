@@ -89,7 +89,7 @@ export type Methods = {
   readonly slowTicks: { params: boolean; result: number }
   /** These two return false if the mesh refuses for now. */
   readonly retire: { params: string; result: boolean }
-  readonly takeOver: { params: undefined; result: boolean }
+  readonly reclaim: { params: undefined; result: boolean }
   readonly stop: { params: undefined; result: unknown }
   /** Leaves the mesh, and returns why that has failed, or null. */
   readonly depart: { params: undefined; result: string | null }

@@ -112,7 +112,7 @@ const handlers: Handlers<Omit<Methods, 'start'>> = {
   tear: () => required().faulty.tear(),
   slowTicks: async (isSlow) => slowTicks.set(isSlow),
   retire: (server) => succeeds(required().node.members.retire([server], { timeoutMs: 1_000 })),
-  takeOver: () => succeeds(required().node.members.takeOver()),
+  reclaim: () => succeeds(required().node.members.takeOver()),
   stop: async () => {
     const { node, players } = required()
     await (players?.game ?? node).stop()

@@ -10,7 +10,7 @@ import { isStopped, risksOfRetiring } from './retirement-risks.js'
 
 const TONES: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'doubtful', dead: 'bad', left: 'dim' }
 
-const TAKING_OVER = `Two processes have run under the name of this server, as after a copy of its data directory. What the other one
+const RECLAIMING = `Two processes have run under the name of this server, as after a copy of its data directory. What the other one
 wrote stays locked, because it may still run. Use this only when it is gone for good.`
 
 const RETIRING = `The other servers take over what they know of them, with all rights and open withdrawals. Before that each server of
@@ -71,10 +71,10 @@ export function addMembers(program: Command, context: CommandContext): void {
       if (!options.json) context.stdout.write(`removed ${servers.join(', ')}, and all invites\n`)
       printKey(context, options, key)
     })
-  const takingOver = program.command('reclaim').description('Reclaim the items of a lost copy of this server')
-  addClientOptions(takingOver)
-    .addHelpText('after', `\n${TAKING_OVER}`)
-    .action((options: CommonOptions) => takeOver(context, options))
+  const reclaiming = program.command('reclaim').description('Reclaim the items of a lost copy of this server')
+  addClientOptions(reclaiming)
+    .addHelpText('after', `\n${RECLAIMING}`)
+    .action((options: CommonOptions) => reclaim(context, options))
 }
 
 async function retire(
@@ -106,7 +106,7 @@ async function retire(
       context.stdout.write(`${plain(server)} is retired\n`)
 }
 
-async function takeOver(context: CommandContext, options: CommonOptions): Promise<void> {
+async function reclaim(context: CommandContext, options: CommonOptions): Promise<void> {
   const done = await ask(context, options, 'members_take_over', {})
   if (done.taken_over.length > 0)
     context.stderr.write(

@@ -18,8 +18,8 @@ import { MemberCount } from './member-count.js'
 import type { ServerView } from './membership-manager.js'
 import type { RaftDisk } from './raft-disk.js'
 import type { GroupEntry, StrongGroup } from './strong-group.js'
+import type { StrongKeys } from './strong-keys.js'
 import type { StrongStatus } from './strong-status.js'
-import type { StrongStore } from './strong-store.js'
 
 export interface GroupGuardOptions {
   readonly environment: Environment
@@ -28,7 +28,7 @@ export interface GroupGuardOptions {
   readonly disk: RaftDisk
   readonly strong: StrongGroup
   /** Where this server has its strong keys: `strong`, or a backend. */
-  readonly store: Pick<StrongStore, 'get' | 'revision'>
+  readonly store: Pick<StrongKeys, 'get' | 'revision'>
   /** This server's advertisement of its backends, if it has any. */
   readonly backends?: () => BackendAdvertisement
   /** The options say that this server founds the group of its mesh when there is none. */

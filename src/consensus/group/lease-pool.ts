@@ -21,7 +21,7 @@ export class LeasePool {
 
   constructor(private readonly options: LeaseOptions) {}
 
-  /** @throws what `StrongStore.grantLease` throws; NotRunningError */
+  /** @throws what `StrongKeys.grantLease` throws; NotRunningError */
   async use(): Promise<LeaseUse> {
     let nodeLease = this.leases.find(({ uses }) => uses < MAX_USES_PER_LEASE)
     if (nodeLease === undefined) {

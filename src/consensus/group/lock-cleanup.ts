@@ -10,7 +10,7 @@ import type { Operation } from '../kv/commands.js'
 import type { LeaseUse } from './lease-pool.js'
 import type { LockGates } from './lock-gates.js'
 import { intentKey } from './lock-keys.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 /** The delay before a failed removal is retried. */
 const RETRY_MS = 500
@@ -39,7 +39,7 @@ export class LockCleanup {
 
   constructor(
     private readonly options: {
-      readonly store: StrongStore
+      readonly store: StrongKeys
       readonly environment: Pick<Environment, 'scheduler'>
       readonly gates: LockGates
       readonly writes: { readonly replica: string }

@@ -1,7 +1,7 @@
 import type { Operation } from '../kv/commands.js'
 import { gateKey } from './lock-keys.js'
 import type { HeldLease } from './node-lease.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 /**
  * Keeps writes of unknown outcome from taking effect late. A waiter's key is put only if the gate of its lease has the
@@ -14,9 +14,9 @@ export class LockGates {
   /** At most one for each lease of this server, removed with the lease. */
   private readonly revisions = new Map<number, Promise<number>>()
 
-  constructor(private readonly store: StrongStore) {}
+  constructor(private readonly store: StrongKeys) {}
 
-  /** Revision of the lease's gate, put now if this server does not know it. @throws as StrongStore.transact */
+  /** Revision of the lease's gate, put now if this server does not know it. @throws as StrongKeys.transact */
   revision(lease: HeldLease): Promise<number> {
     const { id } = lease
     let revision = this.revisions.get(id)

@@ -24,7 +24,7 @@ import {
   positionPrefix,
   waiterOfIntent,
 } from './lock-keys.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 /** How far one replica had written when it released a lock. */
 export interface HolderPosition {
@@ -78,7 +78,7 @@ export class LockRecords {
   private readonly lost = new Set<string>()
 
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     private readonly writes: GuardedWrites,
   ) {}
 

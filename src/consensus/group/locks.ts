@@ -24,7 +24,7 @@ import { LockCleanup, type Waiter } from './lock-cleanup.js'
 import { LockGates } from './lock-gates.js'
 import { DOUBT_PREFIX, gateKey, intentKey, lockPrefix } from './lock-keys.js'
 import { type GuardedWrites, type HolderPosition, LockRecords, removalsOf } from './lock-records.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 export const DEFAULT_LOCK_TIMEOUT_MS = 10_000
 export const MAX_LOCK_TIMEOUT_MS = 24 * 60 * 60 * 1000
@@ -36,7 +36,7 @@ const NUMBERING_TIMEOUT_MS = 10_000
 export const MAX_LOCAL_LOCKS = 512
 
 export interface LocksOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly leases: LeasePool
   readonly writes: GuardedWrites

@@ -8,18 +8,18 @@ import { StrongClient, unexpected } from './strong-client.js'
 import type {
   ListPart,
   StrongChange,
+  StrongKeys,
   StrongOptions,
-  StrongStore,
   StrongTransaction,
   TransactionResult,
-} from './strong-store.js'
+} from './strong-keys.js'
 import { WatchHub } from './watch-hub.js'
 
 /**
  * The strong keys, built on an ordered log. Commands are appended to the log, and reads come from the locally applied
  * state. A subclass drives the log, which is either the mesh's Raft log or a log in a backend.
  */
-export abstract class LoggedStore implements StrongStore {
+export abstract class LoggedStore implements StrongKeys {
   /** Watches that survive a change of home. This store notifies them while it is the home. */
   follower: WatchHub | undefined
   protected readonly client: StrongClient

@@ -1,7 +1,7 @@
 import { LockLostError, NotRunningError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 /** A shorter lease would expire during an ordinary stall of a game server. */
 export const MIN_LEASE_TTL_MS = 1_000
@@ -15,7 +15,7 @@ const CLOCK_MARGIN = 0.1
 const IDLE_RENEWALS = 3
 
 export interface LeaseOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   readonly ttlMs: number
@@ -60,7 +60,7 @@ export class NodeLease {
 
   constructor(private readonly options: LeaseOptions) {}
 
-  /** The lease, granted now if there is none. @throws what `StrongStore.grantLease` throws; NotRunningError */
+  /** The lease, granted now if there is none. @throws what `StrongKeys.grantLease` throws; NotRunningError */
   async acquire(): Promise<HeldLease> {
     if (this.stopped) throw new NotRunningError('the node is stopping')
     if (this.held?.isValid()) return this.held

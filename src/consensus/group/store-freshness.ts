@@ -4,12 +4,12 @@ import type { Environment, Timer } from '../../base/ports/environment.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { GROUP_PREFIX } from '../kv/group-keys.js'
 import type { RaftDisk } from './raft-disk.js'
-import type { StrongStore } from './strong-store.js'
+import type { StrongKeys } from './strong-keys.js'
 
 const RETRY_MS = 250
 
 export interface StoreFreshnessOptions {
-  readonly store: Pick<StrongStore, 'barrier' | 'revision' | 'watch'>
+  readonly store: Pick<StrongKeys, 'barrier' | 'revision' | 'watch'>
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   /** How long after the start a majority that is running has certainly answered. */

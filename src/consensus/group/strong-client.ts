@@ -15,7 +15,7 @@ import { type Command, withoutSession } from '../kv/commands.js'
 import type { Result } from '../kv/results.js'
 import type { ProposalOutcome, ReadOutcome } from '../raft/ready.js'
 import type { ProposeResult, ReadResult } from '../raft/transitions.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from './strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from './strong-keys.js'
 
 /** Commands of this server that may be under way; the state machine remembers at most 1,024 results a session. */
 export const MAX_PENDING_COMMANDS = 1_000
@@ -113,7 +113,7 @@ export class StrongClient {
     for (const barrier of [...this.barriers]) barrier.finish(new NotRunningError('the node stopped'))
   }
 
-  /** @throws the errors that `StrongStore` lists, InvalidArgumentError for a command beyond the limits */
+  /** @throws the errors that `StrongKeys` lists, InvalidArgumentError for a command beyond the limits */
   run(command: Command, options: StrongOptions = {}): Promise<Result> {
     const refusal = this.refusalToStart(options, this.commands.size, MAX_PENDING_COMMANDS)
     if (refusal) return Promise.reject(refusal)

@@ -1,6 +1,6 @@
 import { RevisionCompactedError } from '../../base/model/errors.js'
 import type { StateMachine } from '../kv/state-machine.js'
-import type { StrongChange } from './strong-store.js'
+import type { StrongChange } from './strong-keys.js'
 
 interface Watch {
   readonly prefix: string

@@ -13,11 +13,11 @@ import {
   DEFAULT_STRONG_TIMEOUT_MS,
   type ListPart,
   type StrongChange,
+  type StrongKeys,
   type StrongOptions,
-  type StrongStore,
   type StrongTransaction,
   type TransactionResult,
-} from '../group/strong-store.js'
+} from '../group/strong-keys.js'
 import { WatchHub } from '../group/watch-hub.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { StateMachine } from '../kv/state-machine.js'
@@ -29,7 +29,7 @@ const LOOK_MS = 50
  * The strong keys of a server, in whichever home they are. During a move reads show the last state of the former home, and
  * operations wait for the next one.
  */
-export class HomeStore implements StrongStore {
+export class HomeStore implements StrongKeys {
   /** This server may not write. */
   observes = false
   private readonly hub = new WatchHub(() => this.machine)

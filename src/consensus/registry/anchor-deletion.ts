@@ -2,7 +2,7 @@ import { encodeMessage } from '../../base/codec/encode.js'
 import { ConflictError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { firstFew } from '../../base/util/first-few.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import type { Anchor } from './anchor.js'
 import type { Plan } from './attempts.js'
@@ -27,7 +27,7 @@ import { NO_VALUE, put, remove } from './values.js'
 export const CASCADE_BATCH = 20
 
 interface Parts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock'>
   readonly serverId: string
 }

@@ -1,6 +1,6 @@
 import { ifReadable } from '../../base/codec/readable.js'
 import { type Position, textOfSegment } from '../../base/model/world-position.js'
-import type { StrongChange, StrongStore } from '../group/strong-store.js'
+import type { StrongChange, StrongKeys } from '../group/strong-keys.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
 import { PositionTree } from './core/position-tree.js'
@@ -15,7 +15,7 @@ export class AnchorPlaces {
   /** One index for each world that was searched, removed with its last anchor. */
   private readonly worlds = new Map<string, PositionTree<PlacedAnchor>>()
 
-  constructor(private readonly store: StrongStore) {
+  constructor(private readonly store: StrongKeys) {
     store.watch(PLACE_PREFIX, (change) => this.changed(change))
     store.watch(ANCHOR_PREFIX, (change) => this.described(change))
   }
@@ -68,7 +68,7 @@ export class PlacedAnchor {
 
   /** `place` is the key of the position; its value names the anchor. */
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     private readonly place: KeyValue,
   ) {}
 

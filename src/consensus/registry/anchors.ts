@@ -4,7 +4,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { checkPosition, type Position, type WorldPosition } from '../../base/model/world-position.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { uuidV7 } from '../../base/util/uuid.js'
-import { restOf, type StrongOptions, type StrongStore } from '../group/strong-store.js'
+import { restOf, type StrongKeys, type StrongOptions } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import {
   type Anchor,
@@ -86,7 +86,7 @@ export interface AnchorDeletionOptions extends VersionOptions {
 }
 
 export interface RegistryParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'random' | 'scheduler'>
   readonly serverId: string
   /** The namespace given to item ids that have none. */

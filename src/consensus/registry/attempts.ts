@@ -5,7 +5,7 @@ import {
   OutcomeUnknownError,
 } from '../../base/model/errors.js'
 import type { Clock, Environment } from '../../base/ports/environment.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongKeys, type StrongOptions } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import { CLAIM_AFTER_MS, type Turn } from './turns.js'
 
@@ -20,7 +20,7 @@ export interface Plan {
   readonly turn?: Turn
 }
 
-type Writing = Pick<StrongStore, 'barrier' | 'transact'>
+type Writing = Pick<StrongKeys, 'barrier' | 'transact'>
 
 export interface Committed {
   /** The revision at which the change was committed. */
@@ -33,7 +33,7 @@ export interface Committed {
  * `prepare` reads the local store, which may be stale. It throws to refuse the change, or returns undefined if
  * nothing needs to change; either verdict is trusted only after a read barrier. An OutcomeUnknownError is passed to
  * the caller, because a retry here could apply the change twice.
- * @throws what `prepare` throws; ConflictError if others were faster until the time was up; everything that StrongStore throws
+ * @throws what `prepare` throws; ConflictError if others were faster until the time was up; everything that StrongKeys throws
  */
 async function attempt(
   { store, clock }: { readonly store: Writing; readonly clock: Clock },
@@ -108,10 +108,7 @@ export async function change(
 
 /** Waits for a linearizable view if asked for. Any other read needs a server that has loaded. @throws NotLoadedError */
 export async function readBarrier(
-  {
-    requireLoaded,
-    store,
-  }: { readonly store: StrongStore; readonly requireLoaded?: (() => void) | undefined },
+  { requireLoaded, store }: { readonly store: StrongKeys; readonly requireLoaded?: (() => void) | undefined },
   { linearizable, ...options }: StrongReadOptions,
 ): Promise<void> {
   if (linearizable) await store.barrier(options)

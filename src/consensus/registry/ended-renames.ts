@@ -3,7 +3,7 @@ import { expectString, expectUint } from '../../base/codec/expect.js'
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import { type EndedRename, RenamedIds } from '../../base/model/items/item-names.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { Operation } from '../kv/commands.js'
 import { ENDED_RENAME_PREFIX } from './keys.js'
 import { MAX_RENAMES } from './rename-plan.js'
@@ -14,7 +14,7 @@ const FORMAT_VERSION = 1
 const TIME_DIGITS = 16
 
 /** The renames that have ended, oldest first. Ledgers still have lines under their former ids. */
-export function readEndedRenames(store: StrongStore): EndedRename[] {
+export function readEndedRenames(store: StrongKeys): EndedRename[] {
   return store.list(ENDED_RENAME_PREFIX).flatMap(({ value }) => {
     const [format, endedAtMs, from, to] = decodeTuple(value)
     if (format !== FORMAT_VERSION) return []
@@ -30,7 +30,7 @@ export function readEndedRenames(store: StrongStore): EndedRename[] {
  * The writes that record the end of a rename, and forget the oldest beyond `MAX_RENAMES`. For the merging of upper-case
  * ids, `from` is null and `to` is their namespace.
  */
-export function noteOfEnd(store: StrongStore, nowMs: number, from: string | null, to: string): Operation[] {
+export function noteOfEnd(store: StrongKeys, nowMs: number, from: string | null, to: string): Operation[] {
   const keys = store.list(ENDED_RENAME_PREFIX).map(({ key }) => key)
   // The times keep the order of the ends, whatever the servers' clocks say.
   const latestMs = Number(keys.at(-1)?.slice(ENDED_RENAME_PREFIX.length) ?? 0)

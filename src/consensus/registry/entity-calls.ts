@@ -1,6 +1,6 @@
 import { ConflictError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import type { StrongOptions } from '../group/strong-store.js'
+import type { StrongOptions } from '../group/strong-keys.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
 import { change, type Plan, readBarrier, type StrongReadOptions } from './attempts.js'
 import { type Authorship, checkExpectedVersion, type Entity, requireVersion } from './entity.js'

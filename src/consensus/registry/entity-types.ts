@@ -2,7 +2,7 @@
 
 import { ifReadable } from '../../base/codec/readable.js'
 import { keySegment } from '../../base/model/world-position.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
 import { type ContainerTransfer, containerTransferOf } from './container-transfer.js'
@@ -17,9 +17,9 @@ export interface EntityType<Stored extends Entity = Entity> {
   readonly name: 'anchor' | 'transfer' | 'container-transfer' | 'storage'
   /** All keys of the entities begin with this. A transaction puts at most one of them. */
   readonly prefix: string
-  find(store: StrongStore, id: string): KeyValue | undefined
+  find(store: StrongKeys, id: string): KeyValue | undefined
   /** @throws FrameError when a later version wrote it */
-  decode(store: StrongStore, entry: KeyValue): Stored
+  decode(store: StrongKeys, entry: KeyValue): Stored
 }
 
 export const ANCHOR: EntityType<Anchor> = {
@@ -87,6 +87,6 @@ export function worldsOf(entity: Placed, worldsOfAnchor: (id: string) => readonl
 }
 
 /** Undefined if a later version wrote the entry. */
-export function readEntity(store: StrongStore, entry: KeyValue): (Entity & Placed) | undefined {
+export function readEntity(store: StrongKeys, entry: KeyValue): (Entity & Placed) | undefined {
   return ifReadable(() => typeOfKey(entry.key)?.decode(store, entry))
 }

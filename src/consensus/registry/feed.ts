@@ -4,7 +4,7 @@ import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { StrongChange, StrongStore } from '../group/strong-store.js'
+import type { StrongChange, StrongKeys } from '../group/strong-keys.js'
 import type { KeyEvent, KeyValue } from '../kv/key-value-store.js'
 import { type Anchor, anchorOf } from './anchor.js'
 import { decodeEntity } from './entity.js'
@@ -80,7 +80,7 @@ export class RegistryFeed {
   private stopped = false
 
   constructor(
-    private readonly options: { readonly store: StrongStore; readonly logger: Logger },
+    private readonly options: { readonly store: StrongKeys; readonly logger: Logger },
     private readonly source = ANCHORS_AND_TRANSFERS,
   ) {}
 

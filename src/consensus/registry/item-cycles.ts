@@ -1,7 +1,7 @@
 import { ifReadable } from '../../base/codec/readable.js'
 import type { ItemNames } from '../../base/model/items/item-names.js'
 import { placeText, type StoragePlace } from '../../base/model/storage-place.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf, storageOf } from './anchor.js'
 import type { RegistryFeed } from './feed.js'
@@ -33,7 +33,7 @@ export class ItemCycles {
   private readonly ways = new Map<string, readonly Way[]>()
 
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     feed: RegistryFeed,
     private readonly names: ItemNames,
   ) {

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 
 export const DEFAULT_PAGE_SIZE = 1_000
@@ -38,7 +38,7 @@ export function checkPageOptions({ limit, after }: PageOptions): void {
  * entry that changes between two pages may or may not be seen; no other entry is missed or repeated.
  */
 export function readPage<T>(
-  store: StrongStore,
+  store: StrongKeys,
   prefixes: string | readonly string[],
   { limit = DEFAULT_PAGE_SIZE, after }: PageOptions,
   read: (entry: KeyValue) => T | undefined,

@@ -8,7 +8,7 @@ import { LeasePool } from '../group/lease-pool.js'
 import type { GuardedWrites } from '../group/lock-records.js'
 import { Locks } from '../group/locks.js'
 import { MIN_LEASE_TTL_MS } from '../group/node-lease.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import { AnchorPlaces } from './anchor-places.js'
 import { Anchors, type RegistryParts } from './anchors.js'
 import { ContainerTransfers } from './container-transfers.js'
@@ -24,7 +24,7 @@ import { TransferOwnership } from './transfer-ownership.js'
 import { Transfers } from './transfers.js'
 
 export interface RegistryOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler' | 'random'>
   readonly serverId: string
   /** The namespace given to item ids that have none. Default 'minecraft'. */

@@ -1,7 +1,7 @@
 /** A filter that names a former id matches the item only while the rename lasts, so it is rewritten before that ends. */
 import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import { RenamedIds } from '../../base/model/items/item-names.js'
-import type { StrongOptions } from '../group/strong-store.js'
+import type { StrongOptions } from '../group/strong-keys.js'
 import { MAX_ATTEMPTS } from './attempts.js'
 import { type EndingNames, patternsAfter } from './item-patterns.js'
 import type { Registry } from './registry.js'

@@ -7,7 +7,7 @@ import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import { canonicalItemId, DEFAULT_NAMESPACE } from '../../base/model/items/item-id.js'
 import { MAX_ITEM_KEY_LENGTH } from '../../base/model/items/item-key.js'
 import type { RenamedIds } from '../../base/model/items/item-names.js'
-import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../group/strong-keys.js'
 import type { Comparison } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts } from './anchors.js'
@@ -135,7 +135,7 @@ export class RenameStore {
 }
 
 /** Every change to the renames also writes `RENAMES_KEY`, so comparing its revision serialises the changes. */
-function unchanged(store: StrongStore): Comparison {
+function unchanged(store: StrongKeys): Comparison {
   const operand = store.get(RENAMES_KEY)?.modRevision ?? 0
   return { key: RENAMES_KEY, target: 'mod-revision', operator: '=', operand }
 }
@@ -149,12 +149,12 @@ function encode(to: string, renamedBy: string, renamedAtMs: number): Uint8Array 
 }
 
 /** Returns the stored renames, skipping those that this version cannot read. */
-export function readRenames(store: StrongStore): ItemRename[] {
+export function readRenames(store: StrongKeys): ItemRename[] {
   return store.list(RENAME_PREFIX).flatMap((entry) => ifReadable(() => renameOf(entry)) ?? [])
 }
 
 /** Returns the namespace in which upper-case ids are merged, or undefined if none is or the format is unknown. */
-export function readUpperCaseNamespace(store: StrongStore): string | undefined {
+export function readUpperCaseNamespace(store: StrongKeys): string | undefined {
   const entry = store.get(UPPER_CASE_KEY)
   if (entry === undefined) return undefined
   return ifReadable(() => {

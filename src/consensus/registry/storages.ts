@@ -9,7 +9,7 @@ import {
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { StoragePlace } from '../../base/model/storage-place.js'
 import { keySegment } from '../../base/model/world-position.js'
-import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../group/strong-keys.js'
 import type { Operation } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'
@@ -201,7 +201,7 @@ function withCapacity(
 }
 
 /** A stored definition together with its capacity, which has a key of its own. @throws FrameError */
-export function readDefinition(store: Pick<StrongStore, 'get'>, entry: StoredEntity): StorageDefinition {
+export function readDefinition(store: Pick<StrongKeys, 'get'>, entry: StoredEntity): StorageDefinition {
   const definition = definitionOf(entry)
   const limits = store.get(capacityKey(definition.id))
   return withCapacity(definition, limits && decodeCapacity(limits.value, definition))

@@ -8,7 +8,7 @@ import {
 } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { Deadline } from '../../base/util/deadline.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions, type StrongStore } from '../group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongKeys, type StrongOptions } from '../group/strong-keys.js'
 import { change, type Plan } from './attempts.js'
 import { counterKey } from './keys.js'
 import { Turn } from './turns.js'
@@ -30,7 +30,7 @@ interface Call {
 }
 
 export interface StrongCountersParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
 }
 

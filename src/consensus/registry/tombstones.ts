@@ -12,7 +12,7 @@ import type { Logger } from '../../base/model/logger.js'
 import { MAX_WORLD_ID_LENGTH } from '../../base/model/names.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { isStoreFull } from '../group/strong-client.js'
-import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import { STATE_MACHINE_LIMITS } from '../kv/limits.js'
 import { type Committed, change, type Plan } from './attempts.js'
@@ -27,7 +27,7 @@ const PRUNE_EVERY = 256
 const FORMAT_VERSION = 1
 
 interface TombstoneParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock'>
   readonly logger: Logger
 }

@@ -1,5 +1,5 @@
 import { ifReadable } from '../../base/codec/readable.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { anchorOf, storageOf } from './anchor.js'
 import type { RegistryFeed } from './feed.js'
@@ -21,7 +21,7 @@ export class TransferHosts {
   private readonly known = new Map<string, Ends>()
 
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     feed: RegistryFeed,
     /** Ids of the live servers that host a world, sorted. */
     private readonly hostsOf: (world: string) => readonly string[],

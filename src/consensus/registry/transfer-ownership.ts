@@ -5,7 +5,7 @@ import { jsonSafe } from '../../base/util/json-safe.js'
 import { nextPoll } from '../../base/util/polls.js'
 import { hashString } from '../../base/util/text-hash.js'
 import type { LeasePool, LeaseUse } from '../group/lease-pool.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { RegistryFeed } from './feed.js'
 import { lastSegment, OWNER_PREFIX, ownerKey } from './keys.js'
 import { type Transfer, transferOf } from './transfer.js'
@@ -43,7 +43,7 @@ export interface OwnershipEvents {
 }
 
 export interface OwnershipOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly leases: LeasePool
   readonly feed: RegistryFeed

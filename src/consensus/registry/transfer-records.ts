@@ -1,5 +1,5 @@
 import type { WireValue } from '../../base/codec/wire-value.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 import { type Authorship, encodeEntity, FORMAT_WITH_STOCK } from './entity.js'
@@ -30,12 +30,12 @@ export class TransferRecords {
     this.prefixes = [plain, `${this.stem}-${FORMAT_WITH_STOCK}/`]
   }
 
-  find(store: StrongStore, id: string): KeyValue | undefined {
+  find(store: StrongKeys, id: string): KeyValue | undefined {
     return store.get(this.prefixes[0] + id) ?? store.get(this.prefixes[1] + id)
   }
 
   /** The key that the transfer has now. */
-  keyIn(store: StrongStore, id: string): string {
+  keyIn(store: StrongKeys, id: string): string {
     return this.find(store, id)?.key ?? this.prefixes[0] + id
   }
 
@@ -50,7 +50,7 @@ export class TransferRecords {
 
   /** The new record is put before the old one goes, so that watchers can tell a move from a deletion. */
   write(
-    store: StrongStore,
+    store: StrongKeys,
     id: string,
     author: Authorship,
     wire: WireValue,

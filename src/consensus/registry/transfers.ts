@@ -1,7 +1,7 @@
 import { NotFoundError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { uuidV7 } from '../../base/util/uuid.js'
-import type { StrongOptions } from '../group/strong-store.js'
+import type { StrongOptions } from '../group/strong-keys.js'
 import type { Comparison } from '../kv/commands.js'
 import { putDeletion, removeTransfer } from './anchor-deletion.js'
 import type { RegistryParts, VersionOptions } from './anchors.js'

@@ -1,7 +1,7 @@
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { holdsWithin } from '../../base/util/deadline.js'
-import type { StrongOptions, StrongStore } from '../group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../group/strong-keys.js'
 import type { Operation } from '../kv/commands.js'
 import { putText, remove } from './values.js'
 
@@ -11,7 +11,7 @@ export const CLAIM_AFTER_MS = 100
 const TURN_MS = 2_000
 
 export interface TurnParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
 }
 

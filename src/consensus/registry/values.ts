@@ -1,6 +1,6 @@
 import { encodeMessage } from '../../base/codec/encode.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
-import type { StrongStore } from '../group/strong-store.js'
+import type { StrongKeys } from '../group/strong-keys.js'
 import type { Comparison, Operation } from '../kv/commands.js'
 
 /** The value of keys whose existence is all that matters. */
@@ -24,7 +24,7 @@ export function remove(key: string): Operation {
 }
 
 /** Holds if nobody has written the key since this server's copy of the store. */
-export function unchanged(store: Pick<StrongStore, 'get'>, key: string): Comparison {
+export function unchanged(store: Pick<StrongKeys, 'get'>, key: string): Comparison {
   return { key, target: 'mod-revision', operator: '=', operand: store.get(key)?.modRevision ?? 0 }
 }
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import {
   MAX_METADATA_BYTES,
   MAX_METADATA_FIELDS,

@@ -1,4 +1,4 @@
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import {
   ANCHOR,
@@ -12,7 +12,7 @@ import type { StorePast } from '../../consensus/registry/store-past.js'
 import type { Tombstones } from '../../consensus/registry/tombstones.js'
 
 export interface MeshEntitiesParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly tombstones: Pick<Tombstones, 'find'>
   readonly past: Pick<StorePast, 'entries' | 'history'>
   readonly type: EntityType

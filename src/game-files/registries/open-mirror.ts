@@ -1,7 +1,7 @@
 import { ObserverError } from '../../base/model/errors.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { callHost } from '../../base/util/host-callback.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { RegistryParts } from '../../consensus/registry/anchors.js'
 import type { Entity } from '../../consensus/registry/entity.js'
 import { ANCHOR, type EntityType } from '../../consensus/registry/entity-types.js'

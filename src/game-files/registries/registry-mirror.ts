@@ -2,7 +2,7 @@ import { ConflictError, FrameError, NotRunningError, SiloMeshError } from '../..
 import { onAbort } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import type { StoreFreshness } from '../../consensus/group/store-freshness.js'
-import type { StrongChange } from '../../consensus/group/strong-store.js'
+import type { StrongChange } from '../../consensus/group/strong-keys.js'
 import type { KeyEvent, KeyValue } from '../../consensus/kv/key-value-store.js'
 import type { Entity } from '../../consensus/registry/entity.js'
 import { ANCHOR, type EntityType, readEntity, TRANSFER } from '../../consensus/registry/entity-types.js'

@@ -3,7 +3,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import type { SyncProvider } from '../../base/model/sync-provider.js'
 import { whenAborted } from '../../base/util/abort.js'
 import { armLimit } from '../../base/util/deadline.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { Anchor } from '../../consensus/registry/anchor.js'
 import {
   type AnchorDeletionOptions,

@@ -18,7 +18,7 @@ import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/m
 import type { Scheduler } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { pause } from '../../base/util/deadline.js'
-import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
 import type { ContainerTransfer } from '../../consensus/registry/container-transfer.js'
@@ -54,7 +54,7 @@ export type TableRow = Placed & Partial<Entity & Pick<ContainerTransfer, 'filter
 export type Release = 'registered' | 'discarded'
 
 export interface TableAdoptionParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly serverId: string
   readonly type: EntityType
   readonly worlds: ReadonlySet<string> | undefined
@@ -355,7 +355,7 @@ function creationOf({ createdAtMs, createdBy }: Entity): string {
   return `${createdAtMs} ${createdBy}`
 }
 
-function isDroppedIn(store: StrongStore, table: string, type: EntityType, id: string): boolean {
+function isDroppedIn(store: StrongKeys, table: string, type: EntityType, id: string): boolean {
   const mark = store.get(table + dropOf(id))
   const entry = mark && type.find(store, id)
   const entity = entry && readEntity(store, entry)

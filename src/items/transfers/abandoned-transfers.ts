@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/model/logger.js'
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import type { Transit } from '../../state/table/namespace.js'
 import type { Routes } from './routes.js'
 
@@ -17,7 +17,7 @@ export class AbandonedTransfers {
   private isAsking = false
 
   constructor(
-    private readonly store: Pick<StrongStore, 'barrier'>,
+    private readonly store: Pick<StrongKeys, 'barrier'>,
     private readonly routes: Pick<Routes, 'stillLeads'>,
     private readonly logger: Logger,
   ) {}

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '../../base/model/identity.js'
-import { TAKE_OVER_REMEDY } from '../../base/model/remedies.js'
+import { RECLAIM_REMEDY } from '../../base/model/remedies.js'
 import { isUpTo } from '../../state/model/fold.js'
 import type { Quantity } from '../../state/model/rights.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -16,5 +16,5 @@ export function lockedRightsRemedy(
   for (const [replica, held] of rights)
     if (held > 0 && [...writtenElsewhere].some((other) => isUpTo(replica, other))) locked += BigInt(held)
   if (locked === 0n) return undefined
-  return `${locked} are locked, because another copy of this server's data directory may still spend them. ${TAKE_OVER_REMEDY}`
+  return `${locked} are locked, because another copy of this server's data directory may still spend them. ${RECLAIM_REMEDY}`
 }

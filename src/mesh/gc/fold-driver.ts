@@ -169,8 +169,8 @@ export class FoldDriver {
     const { flush, formerWrites, meshTime, probe } = this.options
     const { fold, rights } = this.workOf(partition)
     // Takeovers begun by this server's former replicas are known only once all of their writes have arrived.
-    const mayTakeOver = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
-    this.retirementFolds.begin(partition, fold, mayTakeOver)
+    const mayReclaim = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
+    this.retirementFolds.begin(partition, fold, mayReclaim)
     this.scanRetiredGrants(partition)
     if (!hasFormers && partition.folds.isEmpty) {
       partition.foldWork.clear()

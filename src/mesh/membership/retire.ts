@@ -1,7 +1,7 @@
 import { RetirementRefusedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Environment } from '../../base/ports/environment.js'
-import { restOf, type StrongOptions, type StrongStore } from '../../consensus/group/strong-store.js'
+import { restOf, type StrongKeys, type StrongOptions } from '../../consensus/group/strong-keys.js'
 import { BINDING_PREFIX, RETIREMENT_PREFIX, RETIREMENTS_KEY } from '../../consensus/kv/group-keys.js'
 import type { Plan } from '../../consensus/registry/attempts.js'
 import { put, unchanged } from '../../consensus/registry/values.js'
@@ -15,7 +15,7 @@ import { putEntry, restartReports } from './retirement-records.js'
 export const MAX_RETIRED_AT_ONCE = 32
 
 export interface RetireParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock'>
   readonly serverId: string
   readonly view: MeshView

@@ -15,11 +15,11 @@ import { contentHash } from '../../base/util/content-hash.js'
 import { firstFew } from '../../base/util/first-few.js'
 import {
   restOf,
+  type StrongKeys,
   type StrongOptions,
-  type StrongStore,
   type StrongTransaction,
   type TransactionResult,
-} from '../../consensus/group/strong-store.js'
+} from '../../consensus/group/strong-keys.js'
 import type { Comparison, Operation } from '../../consensus/kv/commands.js'
 import { HOLDING_PREFIX, RECORD_PART_PREFIX, RETIREMENT_PREFIX } from '../../consensus/kv/group-keys.js'
 import { STATE_MACHINE_LIMITS } from '../../consensus/kv/limits.js'
@@ -38,7 +38,7 @@ const MAX_HEAD_BYTES = 512
 const MAX_WHOLE_BYTES = 80 * 1024
 
 export interface RecordWriter {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock'>
   readonly view: Pick<MeshView, 'membersBefore'>
 }
@@ -46,7 +46,7 @@ export interface RecordWriter {
 type Put = Extract<Operation, { kind: 'put' }>
 
 /** The bytes of an entry or a report, whether it is stored whole or in parts. @throws FrameError */
-export function readRecord(store: Pick<StrongStore, 'get' | 'list'>, key: string): Uint8Array | undefined {
+export function readRecord(store: Pick<StrongKeys, 'get' | 'list'>, key: string): Uint8Array | undefined {
   const value = store.get(key)?.value
   const last = value && value.length <= MAX_HEAD_BYTES ? decodeTuple(value).at(-1) : undefined
   if (!Array.isArray(last) || last[0] !== PARTS_TAG) return value
@@ -71,7 +71,7 @@ export function changeRecords(
 }
 
 /**
- * Like `StrongStore.transact`, for a transaction that may write entries or reports.
+ * Like `StrongKeys.transact`, for a transaction that may write entries or reports.
  * @throws ConflictError if it needs parts while a member cannot read them
  */
 export function writeRecords(
@@ -192,7 +192,7 @@ function standInFor(key: string, value: Uint8Array): WireTuple {
 }
 
 /** Deletes the parts of the records that an operation replaces or deletes. */
-function stale(store: Pick<StrongStore, 'list'>, operation: Operation): Operation[] {
+function stale(store: Pick<StrongKeys, 'list'>, operation: Operation): Operation[] {
   if (operation.kind === 'delete-range') return []
   const isWide = operation.kind === 'delete-prefix'
   if (!isRecord(isWide ? operation.prefix : operation.key)) return []

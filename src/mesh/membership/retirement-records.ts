@@ -1,7 +1,7 @@
 import { FrameError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import {
   HOLDING_PREFIX,
@@ -38,7 +38,7 @@ export class RetirementRecords {
   readonly standing = new Map<string, Standing>()
 
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     private readonly logger: Logger,
   ) {}
 
@@ -102,7 +102,7 @@ export function deleteReports(server: string): Operation {
  * names that pass `keeps` stay in an empty report under the retired replica, which counts as no member's.
  */
 export function restartReports(
-  store: StrongStore,
+  store: StrongKeys,
   last: ReplicaId,
   keeps: (member: string) => boolean,
 ): Operation[] {
@@ -116,7 +116,7 @@ export function restartReports(
 }
 
 /** `RetirementRecords` warns of a report that cannot be read. */
-function namesIn(store: StrongStore, key: string): readonly string[] {
+function namesIn(store: StrongKeys, key: string): readonly string[] {
   try {
     return decodeHolding(readRecord(store, key)!).knows
   } catch (error) {

@@ -4,7 +4,7 @@
  */
 
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
-import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongTransaction } from '../../consensus/group/strong-keys.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import {
   HOLDING_PREFIX,
@@ -31,7 +31,7 @@ const MAX_COMPARED_SUCCESSORS = 4
 
 export class RetirementSteps {
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     private readonly records: RetirementRecords,
   ) {}
 
@@ -48,7 +48,7 @@ export class RetirementSteps {
     return this.transaction(server, [putEntry(server, entry)])
   }
 
-  takeOver(server: string, portions: readonly Portion[], passesStopped: boolean): StrongTransaction {
+  reclaim(server: string, portions: readonly Portion[], passesStopped: boolean): StrongTransaction {
     const entry = this.records.open.get(server)!
     const reports = [...(this.records.reports.get(server)?.values() ?? [])]
     // A successor that is fenced meanwhile could be taken over without anybody knowing of this job.

@@ -1,6 +1,6 @@
 import { NotRunningError, SiloMeshError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { StrongTransaction } from '../../consensus/group/strong-keys.js'
 import { type RecordWriter, writeRecords } from './retirement-parts.js'
 
 /** The delay before a retirement whose step has failed takes another. */

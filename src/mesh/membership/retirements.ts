@@ -3,7 +3,7 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { Coalesced } from '../../base/util/coalesced.js'
 import { TimerScope } from '../../base/util/timer-scope.js'
-import type { StrongChange, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongChange, StrongKeys } from '../../consensus/group/strong-keys.js'
 import {
   GROUP_RESTORED_KEY,
   RESTORE_TERMS_KEY,
@@ -36,7 +36,7 @@ import { RetirementSteps } from './retirement-steps.js'
 import { RetirementWrites } from './retirement-writes.js'
 
 export interface RetirementsOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly records: RetirementRecords
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
@@ -422,11 +422,11 @@ export class Retirements implements Succession {
           )
         return
       }
-      case 'take-over': {
+      case 'reclaim': {
         if (this.appointsClaimant(server, entry)) return
         const { passesStopped, portions } = step
         void this.writes
-          .send(server, step.do, this.steps.takeOver(server, portions, passesStopped))
+          .send(server, step.do, this.steps.reclaim(server, portions, passesStopped))
           .then((isWritten) => {
             if (isWritten) logger.info({ server, portions }, 'the takeover of a retired server has begun')
           })

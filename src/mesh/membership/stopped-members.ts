@@ -2,7 +2,7 @@ import { SiloMeshError } from '../../base/model/errors.js'
 import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Limit } from '../../base/util/deadline.js'
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import { STANDING_PREFIX } from '../../consensus/kv/group-keys.js'
 import { type Partitions, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { hasAll } from './core/host-entry.js'
@@ -16,7 +16,7 @@ import type { RetirementRecords } from './retirement-records.js'
 const READ_MS = 2_000
 
 export interface StoppedMembersOptions {
-  readonly store: Pick<StrongStore, 'barrier' | 'get'>
+  readonly store: Pick<StrongKeys, 'barrier' | 'get'>
   readonly records: Pick<RetirementRecords, 'standing'>
   readonly directory: MemberDirectory
   readonly partitions: Pick<Partitions, 'byName' | 'gone' | 'shared'>

@@ -9,7 +9,7 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import { keySegment } from '../../base/model/world-position.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
-import type { StrongStore, StrongTransaction } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongTransaction } from '../../consensus/group/strong-keys.js'
 import { STANDING_PREFIX } from '../../consensus/kv/group-keys.js'
 import type { KeyValue } from '../../consensus/kv/key-value-store.js'
 import { unchanged } from '../../consensus/registry/values.js'
@@ -36,7 +36,7 @@ const RETRY_MS = 5_000
 const WRITES_AT_ONCE = 64
 
 export interface WorldHostsOptions {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger
   readonly serverId: string

@@ -125,14 +125,14 @@ export class WriterIdentity {
    * An operator says that every other process with the name of this server is gone for good. Resolves when that is durable.
    * @throws ConflictError
    */
-  takeOver(): Promise<void> {
+  reclaim(): Promise<void> {
     const { durableState, duplicateCheck } = this.options
     if (this.nameClaim.hasRival)
       throw new ConflictError('another process has the name of this server, and is alive: stop it first')
     durableState.requireWritable()
     this.leftToOthers = []
     this.options.formerWrites.isStranded = false
-    return durableState.takeOver(
+    return durableState.reclaim(
       durableState.isCopy || this.isChanging || duplicateCheck.later() !== undefined,
     )
   }

@@ -1,5 +1,5 @@
 import { NotFoundError, OverloadedError } from '../../base/model/errors.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import { INVITE_PREFIX } from '../../consensus/kv/group-keys.js'
 import { change } from '../../consensus/registry/attempts.js'
 import { put } from '../../consensus/registry/values.js'

@@ -2,7 +2,7 @@ import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
-import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS, type StrongOptions } from '../../consensus/group/strong-keys.js'
 import {
   BINDING_PREFIX,
   GROUP_MEMBERS_KEY,

@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import type { Configuration } from '../../consensus/raft/configuration.js'
 import type { MemberDirectory } from '../membership/members.js'
 import type { MeshView } from '../membership/mesh-view.js'
@@ -17,7 +17,7 @@ export interface TrustParts {
   readonly publicKey: Uint8Array
   /** What a server that joins inherits. */
   readonly settings: Welcome['settings']
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly entries: TrustStore
   readonly ring: KeyRing
   readonly exchange: SecretExchange

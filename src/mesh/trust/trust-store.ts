@@ -1,5 +1,5 @@
 import { FrameError } from '../../base/model/errors.js'
-import type { StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import type { Comparison } from '../../consensus/kv/commands.js'
 import { BINDING_PREFIX, INVITE_PREFIX, ROTATION_KEY } from '../../consensus/kv/group-keys.js'
 import type { KeyValue } from '../../consensus/kv/key-value-store.js'
@@ -23,7 +23,7 @@ export class TrustStore {
    */
   private readonly decoded = new WeakMap<Uint8Array, unknown>()
 
-  constructor(private readonly store: () => Pick<StrongStore, 'get' | 'list'>) {}
+  constructor(private readonly store: () => Pick<StrongKeys, 'get' | 'list'>) {}
 
   binding(server: string): Binding | undefined {
     return this.read(this.store().get(BINDING_PREFIX + server), decodeBinding)

@@ -1,5 +1,5 @@
 import { ServerRetiredError } from '../../base/model/errors.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'

@@ -1,6 +1,6 @@
 import { InvalidArgumentError, TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import { type InviteEntry, SERVER_ROLES, type ServerRole } from '../../mesh/trust/core/entries.js'
 import { type InviteState, stateOfInvite } from '../../mesh/trust/core/rules.js'
 import { createInvite, inviteIdOf, revokeInvite } from '../../mesh/trust/invites.js'

@@ -1,6 +1,6 @@
 import { TrustChangeRefusedError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import { isSecretOf } from '../../mesh/trust/key-ring.js'
 import { rotate } from '../../mesh/trust/rotation.js'
 import type { NodeCore } from '../node-core.js'

@@ -2,7 +2,7 @@ import { checkServerId } from '../../base/model/checks.js'
 import { InvalidArgumentError, TrustChangeRefusedError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import { requireKnownOptions } from '../../base/model/options.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { Receipt } from '../../items/storage/receipt.js'
 import { releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { MAX_RETIRED_AT_ONCE, retire } from '../../mesh/membership/retire.js'
@@ -37,7 +37,7 @@ export class Members {
   async takeOver(): Promise<void> {
     const { durableState, joining, view, writerIdentity } = this.#core
     const wasStranded = view.formerWrites.refreshStranded()
-    await writerIdentity.takeOver()
+    await writerIdentity.reclaim()
     if (!wasStranded) return
     // Only the admission in the member cell tells the next start that the server is no longer stranded.
     joining.advance()

@@ -172,7 +172,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     mayReportStand: () => core.standingReport.mayStand,
     hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
     awaitFirstLink: (signal) => awaitFirstLink(core, signal),
-    awaitsStrongStore: () =>
+    awaitsStrongKeys: () =>
       core.standingReport.mayStand ||
       core.freshness.isAwaited ||
       isRejoining() ||

@@ -1,11 +1,11 @@
 import { COUNTER_LIMIT, checkKey } from '../../base/model/checks.js'
 import { AbortedError, InvalidArgumentError, NoQuorumError } from '../../base/model/errors.js'
 import { Deadline } from '../../base/util/deadline.js'
-import { DEFAULT_STRONG_TIMEOUT_MS } from '../../consensus/group/strong-store.js'
+import { DEFAULT_STRONG_TIMEOUT_MS } from '../../consensus/group/strong-keys.js'
 import { StrongCounters } from '../../consensus/registry/strong-counters.js'
 import { SharedCounters } from '../../items/counters/shared-counters.js'
 import type { Receipt } from '../../items/storage/receipt.js'
-import { strongStoreAccess } from '../access/strong-store.js'
+import { strongKeysAccess } from '../access/strong-keys.js'
 import { type WriteAccess, writeAccess } from '../access/writes.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { Patience } from './call-options.js'
@@ -22,7 +22,7 @@ export class Counters {
   constructor(node: MeshNode) {
     this.#core = writeAccess(node)
     this.#shared = new SharedCounters(this.#core.durableState.partitions.shared, this.#core)
-    this.#strong = new StrongCounters(strongStoreAccess(node), (name) => this.#shared.value(name))
+    this.#strong = new StrongCounters(strongKeysAccess(node), (name) => this.#shared.value(name))
   }
 
   /** Adds to the strong part, and returns the sum. @throws as `StrongCounters.add` */

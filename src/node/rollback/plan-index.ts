@@ -1,5 +1,5 @@
 import { ConflictError, OverloadedError } from '../../base/model/errors.js'
-import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { PlanState } from './core/plan.js'
 
 /** The most rollbacks that a mesh remembers. It refuses another until the oldest is a year old. */
@@ -25,7 +25,7 @@ export class PlanIndex {
 
   /** The caller has passed a barrier of the store. */
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     nowMs: number,
   ) {
     this.revision = store.get(GUARD)?.modRevision ?? 0

@@ -2,7 +2,7 @@ import { checkServerId } from '../../base/model/checks.js'
 import { NotFoundError, OverloadedError, SaveUnverifiableError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Clock } from '../../base/ports/environment.js'
-import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
@@ -50,7 +50,7 @@ export class Acceptances {
   private hasRefusedSave = false
 
   constructor(
-    private readonly store: StrongStore,
+    private readonly store: StrongKeys,
     private readonly clock: Clock,
     private readonly parts: Pick<CheckpointParts, 'latestRestore' | 'log' | 'runningTime' | 'serverId'>,
     private readonly logger: Logger,

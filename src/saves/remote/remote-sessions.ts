@@ -335,7 +335,7 @@ export class RemoteSessions {
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()
     else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
-    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongStore() || !this.parts.hasMetMesh())
+    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongKeys() || !this.parts.hasMetMesh())
       return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     if (mark && !options.accept) {

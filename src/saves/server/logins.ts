@@ -78,7 +78,7 @@ export class Logins {
     const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
       if (!this.parts.hasMetMesh()) await this.parts.awaitFirstLink(signal)
-      if (this.parts.awaitsStrongStore()) await this.awaitStrongStore(key, signal)
+      if (this.parts.awaitsStrongKeys()) await this.awaitStrongKeys(key, signal)
       return await this.openInTurn(key, { ...checked, signal })
     } catch (error) {
       if (!checked.isLent) this.parts.host.playerCounts.loginFailed(scope, error)
@@ -92,15 +92,15 @@ export class Logins {
   }
 
   /** Waits for the Raft group. Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
-  private async awaitStrongStore(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const { awaitsStrongStore, host, requireAccepted } = this.parts
+  private async awaitStrongKeys(key: string, signal: AbortSignal | undefined): Promise<void> {
+    const { awaitsStrongKeys, host, requireAccepted } = this.parts
     if (this.loginsAwaitingMajority >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
       )
     this.loginsAwaitingMajority += 1
     try {
-      while (awaitsStrongStore()) {
+      while (awaitsStrongKeys()) {
         requireNotAborted(signal, key)
         host.requireWritable()
         requireAccepted()

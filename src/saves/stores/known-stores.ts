@@ -20,7 +20,7 @@ import { isReplaced, isStoreIdentity, lineageOf } from '../../base/model/store-i
 import type { Environment } from '../../base/ports/environment.js'
 import { contentHash } from '../../base/util/content-hash.js'
 import { pause } from '../../base/util/deadline.js'
-import type { StrongOptions, StrongStore } from '../../consensus/group/strong-store.js'
+import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import type { Operation } from '../../consensus/kv/commands.js'
 import { change } from '../../consensus/registry/attempts.js'
 import { putText, remove, text, unchanged } from '../../consensus/registry/values.js'
@@ -61,7 +61,7 @@ const KEYS_AT_ONCE = 32
 const RETRY_MS = 1_000
 
 export interface KnownStoresParts {
-  readonly store: StrongStore
+  readonly store: StrongKeys
   readonly serverId: string
   readonly environment: Pick<Environment, 'clock' | 'scheduler'>
   readonly logger: Logger

@@ -6,7 +6,7 @@ import {
 } from '../../base/model/errors.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
-import type { StrongOptions } from '../../consensus/group/strong-store.js'
+import type { StrongOptions } from '../../consensus/group/strong-keys.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { LiveWrites } from '../copies/live-writes.js'
 import { type ComparisonParts, StoreComparison } from '../copies/store-comparison.js'

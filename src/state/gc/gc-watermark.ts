@@ -59,9 +59,9 @@ export class GcWatermark {
     const { ownReplica, states } = this.partition
     if (!this.isBusy) return
     // Folded cells would count again if their successor's cells were removed, so they must be dropped first.
-    const isTakingOver = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
+    const isReclaiming = states.all.some(({ coveredBy }) => coveredBy.some(({ by }) => by === ownReplica))
     const hasUnfinishedFolds =
-      states.folds.hasLeaving || isTakingOver || formerReplicas(this.partition).length > 0
+      states.folds.hasLeaving || isReclaiming || formerReplicas(this.partition).length > 0
     if (this.replica !== ownReplica || hasUnfinishedFolds) return
     despiteDamage(() => (this.scan ? this.continueScan(this.scan, limit) : this.sweep()))
   }

@@ -33,7 +33,7 @@ export function formerReplicas(partition: Partition): ReplicaState[] {
   return partition.states
     .ofServer(serverOfReplica(ownReplica.replica))
     .filter((state) => state !== ownReplica && isUpTo(state.replica, ownReplica.replica))
-    .filter(({ replica }) => !writtenElsewhere.has(replica) && !folds.isTakenElsewhere(replica))
+    .filter(({ replica }) => !writtenElsewhere.has(replica) && !folds.isReclaimedElsewhere(replica))
 }
 
 /**

@@ -31,7 +31,7 @@ export interface FoldView {
   counts(row: CellRow): boolean
   holderOf(entry: EntryRow, replica: ReplicaId): ReplicaId
   isFolded(replica: ReplicaId): boolean
-  rowsToTakeOver(entry: EntryRow): Iterable<CellRow>
+  rowsToReclaim(entry: EntryRow): Iterable<CellRow>
 }
 
 export function foldToValue(successor: ReplicaId, last: ReplicaId): ObjectValue {

@@ -34,10 +34,10 @@ export class CounterWrites {
     const { table } = this
     const entry = table.entryOf(row)
     const before = table.numberOf(row)
-    const takesOver = state.folds.length > 0 && state.folds.some(isBetween(before, cell.number))
+    const reclaims = state.folds.length > 0 && state.folds.some(isBetween(before, cell.number))
     const { self } = this.folds
     const hasFolded = self !== undefined && self.folds.length > 0
-    if (takesOver || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
+    if (reclaims || (hasFolded && (cell.value.granted.length > 0 || cell.value.passed)))
       this.foldWork.add(entry)
     // The successor's cell may have arrived, and its work have been done, while this write was on its way to the journal.
     else if (own && !this.folds.isEmpty && this.namesFolded(cell)) this.foldWork.add(entry)
@@ -45,7 +45,7 @@ export class CounterWrites {
     const isPassed = hasPassed(cell.value) || table.counters.hasPassed(row)
     if (isPassed) state.awaitedAt = Math.max(state.awaitedAt, cell.number)
     const isRedirected = own !== undefined && this.mayBeRedirected(own)
-    const mayChangeWhatCounts = takesOver || state.coveredBy.length > 0 || this.folds.hasLeaving
+    const mayChangeWhatCounts = reclaims || state.coveredBy.length > 0 || this.folds.hasLeaving
     if (before === cell.number) this.restore(entry, row, cell)
     else if (mayChangeWhatCounts || isPassed || hasClaims || isRedirected || own?.changesLists)
       this.countAgain(entry, row, cell, own)

@@ -148,7 +148,7 @@ export class FoldIndex implements FoldView {
   }
 
   /** Whether another server takes the replica over, in which case a later incarnation of its own server must not. */
-  isTakenElsewhere(replica: ReplicaId): boolean {
+  isReclaimedElsewhere(replica: ReplicaId): boolean {
     if (this.gone.has(replica)) return true
     for (const { by } of this.covers(replica)) if (!isOfServer(by.replica, replica)) return true
     return false
@@ -294,7 +294,7 @@ export class FoldIndex implements FoldView {
     const granted = [...value.granted]
     const passed = [...(value.passed ?? [])]
     const taken = [...(value.taken ?? [])]
-    for (const row of this.rowsToTakeOver(entry, number)) {
+    for (const row of this.rowsToReclaim(entry, number)) {
       const former = this.table.counterValue(row)
       deposited = addQuantities(deposited, former.deposited)
       withdrawn = addQuantities(withdrawn, former.withdrawn)
@@ -338,7 +338,7 @@ export class FoldIndex implements FoldView {
   }
 
   /** Yields the cells that the local cell must newly include when it is written under `number`. */
-  *rowsToTakeOver(entry: EntryRow, number: number = Number.POSITIVE_INFINITY): IterableIterator<CellRow> {
+  *rowsToReclaim(entry: EntryRow, number: number = Number.POSITIVE_INFINITY): IterableIterator<CellRow> {
     const { self } = this
     if (!self || self.folds.length === 0) return
     for (const row of this.table.cellsOf(entry)) {

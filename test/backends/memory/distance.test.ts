@@ -8,7 +8,7 @@ import {
   type MeshNode,
   type ServerMessage,
 } from '../../../src/index.js'
-import { strongStoreAccess } from '../../../src/node/access/strong-store.js'
+import { strongKeysAccess } from '../../../src/node/access/strong-keys.js'
 import { TestMesh } from '../../../src/testing.js'
 import { nonEmpty } from '../../non-empty.js'
 import { until } from '../../until.js'
@@ -108,7 +108,7 @@ t.test(
     await mesh.passUntil(far.anchors.delete(id))
     t.equal(await mesh.passUntil(updating), 'NOT_FOUND', 'no earlier update of the near one has failed')
     load.isOn = false
-    t.same(strongStoreAccess(far).store.list('turn/'), [])
+    t.same(strongKeysAccess(far).store.list('turn/'), [])
   },
 )
 
@@ -117,12 +117,12 @@ t.test('a distant call that runs out of time leaves no claim', async (t) => {
   const call = far.provider.incrementCounter('near', 1, { level: 'STRONG', timeoutMs: 800 })
   await t.rejects(mesh.passUntil(call))
   await mesh.pass(500)
-  t.same(strongStoreAccess(near).store.list('turn/'), [])
+  t.same(strongKeysAccess(near).store.list('turn/'), [])
 })
 
 t.test('the claim of a server that has crashed costs one wait, and is removed', async (t) => {
   const { far, mesh, near } = await nearAndFar(t)
-  const claims = () => strongStoreAccess(near).store.list('turn/').length
+  const claims = () => strongKeysAccess(near).store.list('turn/').length
   const count = () => near.provider.incrementCounter('near', 0, { level: 'STRONG' })
   far.provider.incrementCounter('near', 1, { level: 'STRONG' }).catch(() => undefined)
   await until(claims, { mesh, stepMs: 10 })

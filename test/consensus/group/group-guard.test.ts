@@ -2,7 +2,7 @@ import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
 import type { GroupAdvertisement } from '../../../src/consensus/group/core/group-advertisement.js'
 import { GroupGuard, type GroupGuardOptions } from '../../../src/consensus/group/group-guard.js'
-import type { StrongTransaction } from '../../../src/consensus/group/strong-store.js'
+import type { StrongTransaction } from '../../../src/consensus/group/strong-keys.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY } from '../../../src/consensus/kv/group-keys.js'
 
 const LOOK_MS = 250

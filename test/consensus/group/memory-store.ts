@@ -4,11 +4,11 @@ import type { GuardedWrites } from '../../../src/consensus/group/lock-records.js
 import type {
   ListPart,
   StrongChange,
+  StrongKeys,
   StrongOptions,
-  StrongStore,
   StrongTransaction,
   TransactionResult,
-} from '../../../src/consensus/group/strong-store.js'
+} from '../../../src/consensus/group/strong-keys.js'
 import { requestToTuple } from '../../../src/consensus/kv/command-codec.js'
 import { type Command, withoutSession } from '../../../src/consensus/kv/commands.js'
 import type { KeyValue } from '../../../src/consensus/kv/key-value-store.js'
@@ -95,7 +95,7 @@ interface Watch {
 }
 
 /** One server's view: its own state machine, which applies the log up to the last index that it has received. */
-export class MemoryStore implements StrongStore {
+export class MemoryStore implements StrongKeys {
   /** Cut off: it can neither send nor receive. */
   cut = false
   machine = new StateMachine()

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { StrongChange, StrongStore } from '../../../src/consensus/group/strong-store.js'
+import type { StrongChange, StrongKeys } from '../../../src/consensus/group/strong-keys.js'
 import { encodeEntity } from '../../../src/consensus/registry/entity.js'
 import { RegistryFeed } from '../../../src/consensus/registry/feed.js'
 import { ANCHOR_PREFIX } from '../../../src/consensus/registry/keys.js'
@@ -7,7 +7,7 @@ import { TRANSFERS } from '../../../src/consensus/registry/transfer-records.js'
 
 t.test('a log that is replayed after a start reports no change; a new history does', async (t) => {
   let deliver = (_change: StrongChange) => {}
-  const store: Pick<StrongStore, 'list' | 'revision' | 'watch'> = {
+  const store: Pick<StrongKeys, 'list' | 'revision' | 'watch'> = {
     revision: 5,
     list: () => [],
     watch: (_prefix, listener) => {
@@ -15,7 +15,7 @@ t.test('a log that is replayed after a start reports no change; a new history do
       return () => undefined
     },
   }
-  const feed = new RegistryFeed({ store: store as StrongStore, logger: console })
+  const feed = new RegistryFeed({ store: store as StrongKeys, logger: console })
   const reported: unknown[] = []
   feed.listen(({ current }) => reported.push(current?.modRevision))
   feed.start()
@@ -59,7 +59,7 @@ t.test(
     ] as const) {
       let entry = record(before, 1, 1_000)
       let deliver = (_change: StrongChange) => {}
-      const store: Pick<StrongStore, 'list' | 'revision' | 'watch'> = {
+      const store: Pick<StrongKeys, 'list' | 'revision' | 'watch'> = {
         revision: 1,
         list: (prefix) => (entry.key.startsWith(prefix) ? [entry] : []),
         watch: (_prefix, listener) => {
@@ -67,7 +67,7 @@ t.test(
           return () => undefined
         },
       }
-      const feed = new RegistryFeed({ store: store as StrongStore, logger: console })
+      const feed = new RegistryFeed({ store: store as StrongKeys, logger: console })
       const reported: string[] = []
       feed.listen(({ current, previous }) =>
         reported.push(`${previous?.modRevision ?? 'none'} to ${current?.modRevision ?? 'none'}`),

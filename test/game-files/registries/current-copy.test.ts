@@ -1,7 +1,7 @@
 /** A copy of the strong keys that has been current fills a table after a restart, also if it was begun anew in between. */
 import t from 'tap'
 import { type Anchor, MemoryBackend, type MeshNode, SyncAwareAnchorRegistry } from '../../../src/index.js'
-import { strongStoreAccess } from '../../../src/node/access/strong-store.js'
+import { strongKeysAccess } from '../../../src/node/access/strong-keys.js'
 import { TestMesh } from '../../../src/testing.js'
 import { delayedBackend, type Way } from '../../backends/memory/delayed-backend.js'
 
@@ -57,7 +57,7 @@ t.test("after a snapshot from a backend's compacted log", async (t) => {
   const mine = await start()
   await mesh.passUntil(mine.anchors.create(AT, { timeoutMs: 60_000 }))
   way.isDown = true
-  const { store } = strongStoreAccess(lobby)
+  const { store } = strongKeysAccess(lobby)
   const put = { kind: 'put', key: 'filler', value: Uint8Array.of(1), lease: 0 } as const
   for (let burst = 0; burst < 10; burst++) {
     await mesh.passUntil(Promise.all(Array.from({ length: 500 }, () => store.transact({ success: [put] }))))

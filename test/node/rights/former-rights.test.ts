@@ -94,7 +94,7 @@ t.test('a server that is behind on retirements claims nothing when its links clo
   mesh.crash('mine')
   await mesh.pass(20_000)
   // The takeover begins only after the cut, because an heir's fold would tell the new server of its retirement.
-  const takeovers = [lobby, city].map((node) => suspend(coreOf(node).retirements, 'takeStep'))
+  const reclaims = [lobby, city].map((node) => suspend(coreOf(node).retirements, 'takeStep'))
   await mesh.passUntil(lobby.members.retire(['mine']))
   // The retirement would wait for the new server if the others had its member cell.
   const delays = [lobby, city].map((node) => delayWrites(node, 'mine'))
@@ -103,7 +103,7 @@ t.test('a server that is behind on retirements claims nothing when its links clo
   const raft = suspend(coreOf(mine).groups, 'receive')
   await mesh.pass(500)
   isolate('mine')
-  for (const resume of [...takeovers, ...delays, raft]) resume()
+  for (const resume of [...reclaims, ...delays, raft]) resume()
   t.equal(vaultOn(mine).quantity('diamond'), 10n)
   await mesh.pass(45_000)
   t.equal(mine.status().links, 0)

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { StrongTransaction } from '../../../src/consensus/group/strong-store.js'
+import type { StrongTransaction } from '../../../src/consensus/group/strong-keys.js'
 import type { RetirementWrites } from '../../../src/mesh/membership/retirement-writes.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'

@@ -142,7 +142,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send a c a@3; commit b; commit c; tell b a; tell c a; settle a; collect a`,
   },
   'a takeover whose every copy is lost': {
-    needs: ['lost-takeover'],
+    needs: ['lost-reclaim'],
     steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a b a@1; commit b;
       start d; link d a; send a d; wipe a; propose c a@1; apply c; report c; apply b; report b;
       apply b; report b; apply b; tick b; commit b; backup c; tick b; commit b; send b c; commit c;

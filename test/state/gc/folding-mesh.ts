@@ -183,7 +183,7 @@ export class World {
     done.set(number, (done.get(before) ?? 0n) + net)
     const contents = new Map(mapOf(this.contents, `${replica} ${item}`).get(before) ?? [])
     contents.set(replica, number)
-    for (const former of folds.rowsToTakeOver(entry, number)) this.include(contents, partition, former, item)
+    for (const former of folds.rowsToReclaim(entry, number)) this.include(contents, partition, former, item)
     mapOf(this.contents, `${replica} ${item}`).set(number, contents)
   }
 

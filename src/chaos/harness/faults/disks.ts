@@ -115,7 +115,7 @@ export function clone(stage: Stage, name: string, others: readonly string[]): Fa
       await stage.until(
         'the take-over by the original',
         async () =>
-          (await original.call('state', undefined)).replica > replica && original.call('takeOver', undefined),
+          (await original.call('state', undefined)).replica > replica && original.call('reclaim', undefined),
       )
       return seen(twin.operations, 'deposits through the clone')
     }

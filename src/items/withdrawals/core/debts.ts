@@ -52,7 +52,8 @@ export class Debts {
   maySettle(withdrawal: Pick<ProvisionalWithdrawal, 'replica'>): boolean {
     if (withdrawal.replica === this.self) return true
     const { folds, writtenElsewhere } = this.partition
-    if (writtenElsewhere.has(withdrawal.replica) || folds.isTakenElsewhere(withdrawal.replica)) return false
+    if (writtenElsewhere.has(withdrawal.replica) || folds.isReclaimedElsewhere(withdrawal.replica))
+      return false
     return this.index.isOwn(withdrawal) && this.conditions.knowsFormer()
   }
 

@@ -59,7 +59,7 @@ export type RetirementStep =
   /** Report which of the retired server's writes are in the local journal. */
   | { readonly do: 'report' }
   /** Fix the final sequence numbers and the successors. `passesStopped` means that this relies on standing reports. */
-  | { readonly do: 'take-over'; readonly portions: readonly Portion[]; readonly passesStopped: boolean }
+  | { readonly do: 'reclaim'; readonly portions: readonly Portion[]; readonly passesStopped: boolean }
   /**
    * No remaining member has reported the last writes that members may merge, or a report names a replica that its member has
    * forgotten, so all of them must report again. After a takeover, `lostIn` names the partitions of those writes.
@@ -240,7 +240,7 @@ export class Retiring {
     const lapsed = this.reports(server).filter(([member]) => !this.isPresent(server, member, mesh))
     if (!lapsed.every(([member]) => this.mayDiscard(server, member, mesh))) return { do: 'report-again' }
     const passesStopped = this.unreported(server, mesh).length > 0
-    return { do: 'take-over', portions: this.portion(server, present, mesh), passesStopped }
+    return { do: 'reclaim', portions: this.portion(server, present, mesh), passesStopped }
   }
 
   /**

@@ -113,7 +113,7 @@ class Story {
           say(`reports ${rows.map((row) => `${row.replica} ${row.number}`).join(', ') || 'nothing'}`)
           break
         }
-        case 'take-over': {
+        case 'reclaim': {
           const { portions } = step
           this.entries.set(server, decodeRetirement(encodeRetirement({ ...entry, phase: 'taken', portions })))
           for (const { rows, successor } of portions)
@@ -271,7 +271,7 @@ t.test('the reports of the largest mesh name each member once, and fit into the 
       (report) => encodeHolding(report).length <= STATE_MACHINE_LIMITS.maxValueBytes,
     ),
   )
-  t.match(retiring.next('x', meshOf(names[0]!)), { do: 'take-over' })
+  t.match(retiring.next('x', meshOf(names[0]!)), { do: 'reclaim' })
 })
 
 t.test('a server that knows no other member does not take its own report for all of them', async (t) => {
@@ -282,7 +282,7 @@ t.test('a server that knows no other member does not take its own report for all
     const members = new Map([['new', { replica: 'new@1', isAlive: true, isLasting: true, isLoading }]])
     return retiring.next('lost', { self: 'new', members, voters, hasLeft: () => false })?.do
   }
-  t.same([next(true, []), next(false, ['keeper']), next(false, ['new'])], [undefined, undefined, 'take-over'])
+  t.same([next(true, []), next(false, ['keeper']), next(false, ['new'])], [undefined, undefined, 'reclaim'])
 })
 
 t.test('a report that is larger than a frame is encoded without an error', async (t) => {

@@ -4,12 +4,12 @@ import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
 /** The replicated key-value store, for what counts in it. */
-export interface StrongStoreAccess extends Pick<NodeCore, 'environment'> {
+export interface StrongKeysAccess extends Pick<NodeCore, 'environment'> {
   readonly store: NodeCore['registry']['parts']['store']
   readonly logger: Logger
 }
 
-export function strongStoreAccess(node: MeshNode): StrongStoreAccess {
+export function strongKeysAccess(node: MeshNode): StrongKeysAccess {
   const { config, environment, registry } = coreOf(node)
   return { store: registry.parts.store, environment, logger: config.logger }
 }

@@ -65,7 +65,7 @@ export interface ListPart {
  *  - NotRunningError: the node is stopping.
  * Reads are local and may be behind; `barrier` first makes them linearizable.
  */
-export interface StrongStore {
+export interface StrongKeys {
   /** This server's replica id, the name under which it takes part. */
   readonly replica: string
   /** Revision that local reads reflect. */

@@ -10,7 +10,7 @@ import type { Checker } from './checker.js'
  * One server at a time folds a server that is gone for good, in each partition (F6). When it begins, it has all that any member
  * has of that one (F7). Another server may go on only when the first is gone for good as well.
  */
-export function takenOverOnce(run: Run): Checker {
+export function reclaimedOnce(run: Run): Checker {
   const successors = new Map<string, string>()
   const joinedLate = watchLateMembers(run)
   run.probes.on('foldBegun', ({ last, partition: name }, server) => {
@@ -18,7 +18,7 @@ export function takenOverOnce(run: Run): Checker {
     if (serverOfReplica(last) === successor) return
     const node = run.cluster.servers[server]?.node
     // A successor that is cut off may not know that it has been retired. Its job has passed on, and no member merges its fold.
-    if (node && hasBeenTakenOver(run, inspect(node).replica)) return
+    if (node && hasBeenReclaimed(run, inspect(node).replica)) return
     run.checked('F6')
     const topic = `${name}\n${last}`
     const before = successors.get(topic)
@@ -48,7 +48,7 @@ export function takenOverOnce(run: Run): Checker {
   return { invariants: ['F6', 'F7'] }
 }
 
-function hasBeenTakenOver(run: Run, replica: ReplicaId): boolean {
+function hasBeenReclaimed(run: Run, replica: ReplicaId): boolean {
   return run.cluster.servers.some(({ node }) => {
     const entry = node && coreOf(node).retirements.get(serverOfReplica(replica))
     return entry !== undefined && entry.phase !== 'fenced' && isUpTo(replica, entry.last)
