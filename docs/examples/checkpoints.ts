@@ -30,7 +30,7 @@ let node = await start()
 let world = { chest: 64 }
 await save(node, world)
 
-// A hopper moves items from a chest of the world into the storage: the world's save contains the other side.
+// A hopper moves items from a chest in a chunk into the storage: the chunk's save contains the other side.
 const hopper = { scope, by: 'hopper:12,64,-3' }
 for (let count = 0; count < 3; count++) {
   world.chest -= 10

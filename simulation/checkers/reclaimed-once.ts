@@ -28,7 +28,7 @@ export function reclaimedOnce(run: Run): Checker {
     const partition = partitions.get(name)!
     const { gone } = partition.folds
     if (before !== undefined && before !== successor && !gone.fenced.has(before) && !gone.retired.has(before))
-      run.fail('F6', `${successor} takes over ${last}, which ${before} takes over`, server)
+      run.fail('F6', `${successor} reclaims ${last}, which ${before} reclaims`, server)
     run.checked('F7')
     const here = partition.known(last)
     const members = new Set(knownServers(name))
@@ -40,7 +40,7 @@ export function reclaimedOnce(run: Run): Checker {
       if (joinedLate(last, run.serverId(other.number))) continue
       run.fail(
         'F7',
-        `${successor} takes over ${last} up to ${here}, ${other.name} has ${there.known(last)}`,
+        `${successor} reclaims ${last} up to ${here}, ${other.name} has ${there.known(last)}`,
         server,
       )
     }

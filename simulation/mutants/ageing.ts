@@ -70,7 +70,7 @@ export const ageingMutants: readonly Mutant[] = [
         return async function (this: MeshNode, options) {
           const { config, durableState } = coreOf(this)
           if (options?.depart && durableState.partitions.gone.fenced.has(config.serverId))
-            throw new DepartureRefusedError('retiring', 'an earlier server of its name is being taken over')
+            throw new DepartureRefusedError('retiring', 'an earlier server of its name is being reclaimed')
           return stop.call(this, options)
         }
       })

@@ -190,7 +190,7 @@ export const dormancyMutants: readonly Mutant[] = [
     },
   },
   {
-    // Every search goes over the rows alone, so a fold is released although it has not taken over the dormant cells.
+    // Every search goes over the rows alone, so a fold is released although it has not reclaimed the dormant cells.
     name: 'a-fold-misses-dormant-storages',
     invariant: 'F4',
     alsoInvariants: ['C1', 'F1', 'F3', 'W13'],

@@ -147,7 +147,7 @@ export class Circumstances {
 
   proposed(at: Server, operations: readonly Operation[]): void {
     this.proposals.note(at, operations)
-    // If no member has reported a write, the takeover ends the retirement without an heir or a fold.
+    // If no member has reported a write, the reclaim ends the retirement without an heir or a fold.
     for (const { last, phase } of reclaimsIn(operations, at))
       if (phase === 'over')
         this.findOverlooked(at, last, true, this.proposals.strangersTo(at, last, this.servers()))

@@ -7,13 +7,13 @@ import type { Server } from './server.js'
 import type { StrongLog } from './strong-log.js'
 
 interface Proposal {
-  /** The server that is taken over. */
+  /** The server that is reclaimed. */
   readonly server: string
   /** The names that the proposer knew only as those of retired servers. */
   readonly departed: readonly string[]
 }
 
-/** Remembers what the proposer of each takeover knew, since that moment fixes the writes which the heir awaits. */
+/** Remembers what the proposer of each reclaim knew, since that moment fixes the writes which the heir awaits. */
 export class Proposals {
   private readonly byEntry = new WeakMap<readonly Operation[], Proposal>()
   /** By retired name and reporter, the member cells that it had at its first report. There is at most one for each step. */
@@ -44,7 +44,7 @@ export class Proposals {
     return servers.filter(({ replica }) => !met.includes(replica))
   }
 
-  /** Returns the proposal of the latest takeover of `server` that this heir has applied. */
+  /** Returns the proposal of the latest reclaim of `server` that this heir has applied. */
   appliedBy({ store }: Server, server: string): Proposal | undefined {
     return this.log.entries
       .slice(0, store.revision)

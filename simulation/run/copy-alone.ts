@@ -39,7 +39,7 @@ export async function copyAlone(
   if (agreedUs === undefined) run.fail('C2', `the others do not get what ${copy.name} has`, copy.number)
   copy.kill()
   copy.heldDown = true
-  // The operator confirms that no other process has this name: the server takes over what both have written.
+  // The operator confirms that no other process has this name: the server reclaims what both have written.
   original.machine.disk.openOrCreate(`/data/${MOVED_FILE}`)
 }
 

@@ -1,7 +1,7 @@
 import { serverOfReplica } from '../../src/base/model/identity.js'
 import type { Run } from './run.js'
 
-/** Tracks which servers each successor has taken over, since its cells include the totals of all of them. */
+/** Tracks which servers each successor has reclaimed, since its cells include the totals of all of them. */
 export class Families {
   readonly #taken = new Map<string, Set<string>>()
 
@@ -14,7 +14,7 @@ export class Families {
     })
   }
 
-  /** The server itself, and all that it has taken over, directly or not. */
+  /** The server itself, and all that it has reclaimed, directly or not. */
   of(server: string): ReadonlySet<string> {
     return this.#taken.get(server) ?? new Set([server])
   }

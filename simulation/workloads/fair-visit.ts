@@ -171,7 +171,7 @@ export class FairVisit {
     try {
       node.storage(STALL).withdrawNow(item, 1, { scope, mode: 'optimistic' })
     } catch (error) {
-      // The rights of a lost disk are out of everybody's reach until its successor has taken them over.
+      // The rights of a lost disk are out of everybody's reach until its successor has reclaimed them.
       const isStranded = error instanceof InsufficientQuantityError && error.attainable < error.visible
       if (isStranded && this.run.options.lostDisk) return
       throw error

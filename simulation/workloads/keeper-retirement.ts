@@ -121,7 +121,7 @@ export class KeeperRetirement {
     })()
     comeAbout(run, 'P7', 'the rights of a retired keeper are not free', FREED_WITHIN_MS, () => {
       const vault = this.lockedVault()
-      return vault && `${vault} is locked; ${this.told}`
+      return vault && `${vault} is out of reach; ${this.told}`
     })
   }
 

@@ -19,7 +19,7 @@ const RETURN_MS = 8_000
 
 /**
  * Deposits and withdrawals as in `counters`, while a server is retired whose last writes only one member holds. That member
- * reports last, the others merge beyond their own reports, and it is then lost and retired too. The takeover stalls until
+ * reports last, the others merge beyond their own reports, and it is then lost and retired too. The reclaim stalls until
  * then, or in some runs until a new server of that name has reported in its place.
  */
 export const reporterHunt: Workload = {
@@ -37,7 +37,7 @@ export const reporterHunt: Workload = {
       return function (this: Retiring, partition, replica, to) {
         const server = serverOfReplica(replica)
         const entry = server === hunt.writer.name ? this.entries.get(server) : undefined
-        // The takeover waits for the member cell of a returned writer, so a lag that covered it too would never end.
+        // The reclaim waits for the member cell of a returned writer, so a lag that covered it too would never end.
         const isFenced = entry?.phase === 'fenced' && isUpTo(replica, entry.last)
         const lags =
           (isFenced || server === hunt.stalled) && hunt.lagging.has(run.cluster.kernel.owner?.server)
@@ -52,7 +52,7 @@ class ReporterHunt extends RetiringHunt {
   /** The retired server for which every member believes that a report is missing. */
   stalled: string | undefined
   readonly writer = this.run.cluster.servers.at(-1)!
-  /** The servers that merge nothing of the writer before the takeover: the likely successor, and the reporter once it is lost. */
+  /** The servers that merge nothing of the writer before the reclaim: the likely successor, and the reporter once it is lost. */
   readonly lagging = new Set<number | undefined>([0])
 
   protected play(draw: SeededRandom): void {

@@ -43,9 +43,9 @@ const schema = v.object({
   worlds_elsewhere: v.array(v.string()),
   /** Names only, so that no manifest can lead outside its directory. */
   files: v.array(v.object({ name: v.pipe(v.string(), v.regex(/^(?!\.\.?$)[^/\\]+$/)), sha256: v.string() })),
-  /** Why the backup lacks the saves that its mesh has, unless it was asked for the storages alone. Earlier versions ignore it. */
+  /** Why the backup lacks the saves that its mesh has, unless it was asked for the storages alone. */
   saves_left_out: v.exactOptional(v.string()),
-  /** The dump of the game's saves, in the folder `saves`. Earlier versions ignore it, and restore the mesh alone. */
+  /** The dump of the game's saves, in the folder `saves`. */
   saves: v.exactOptional(
     v.object({
       kind: v.string(),
@@ -69,7 +69,7 @@ export type Manifest = v.InferOutput<typeof schema>
 export type SavesOfBackup = NonNullable<Manifest['saves']>
 export type SavedPlace = v.InferOutput<typeof placeSchema>
 
-/** Version 2 has a subfolder of `saves` for each place. Every other backup keeps version 1, so that 0.6.0 can restore it. */
+/** Version 2 has a subfolder of `saves` for each place. Every other backup has version 1. */
 export function formatFor(saves: SavesOfBackup | undefined): Pick<Manifest, 'format' | 'version'> {
   return { format: FORMAT, version: saves?.kind === SEVERAL_PLACES ? 2 : 1 }
 }

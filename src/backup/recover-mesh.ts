@@ -8,7 +8,7 @@ import type { Manifest } from './manifest.js'
 import { startOffline } from './offline-node.js'
 import type { NewIdentity } from './restore-saves.js'
 
-/** Several times what taking over a cell needs. */
+/** Several times what reclaiming a cell needs. */
 const RECLAIM_MS_A_CELL = 1
 const RECOVERY_MS = 300_000
 
@@ -23,7 +23,7 @@ interface Recovery {
 
 /**
  * Gives the server the strong keys, as the only voter or in an empty backend, and retires the others.
- * If it stays alone, it also takes over their items now.
+ * If it stays alone, it also reclaims their items now.
  * Otherwise that needs the reports of the remaining servers, and follows once they run. Returns `Restored.needsAcceptance`.
  */
 export async function recoverMesh(
@@ -71,12 +71,7 @@ export async function recoverMesh(
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
     const limitMs = RECOVERY_MS + cells * RECLAIM_MS_A_CELL
     if (staysAlone)
-      await requireRecovered(
-        environment,
-        'the items of the other servers are not taken over',
-        isDone,
-        limitMs,
-      )
+      await requireRecovered(environment, 'the items of the other servers are not reclaimed', isDone, limitMs)
     return hasSaves && !(doSavesLoad && areAllRestored)
   } finally {
     await recovering.stop()

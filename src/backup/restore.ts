@@ -238,7 +238,7 @@ async function confirmLoss(
     : 'Items that players have withdrawn since then exist twice'
   stderr.write(
     `The mesh ${manifest.cluster_id} goes back to ${manifest.made_at}${keep.length > 0 ? ', or to a later backup of a kept server' : ''}. ${consequence}.\n` +
-      `${manifest.server_id} takes over the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
+      `${manifest.server_id} reclaims the items of the servers that are retired: ${names.join(', ') || 'none'}.\n`,
   )
   if (names.length > 0 && !hasSaves)
     stderr.write(

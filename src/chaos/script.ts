@@ -38,7 +38,7 @@ export interface Chaos {
   putAway(): Promise<() => Promise<void>>
   /** Starts a further server, waits until it is ready, and returns its name. The clients of a disposable one only deposit. */
   add(kind: AddedKind): Promise<string>
-  /** Waits up to a minute until no item is locked and `QUORUM` works. The judge fails the run if the last call has waited in vain. */
+  /** Waits up to a minute until no item is out of reach and `QUORUM` works. The judge fails the run if the last call has waited in vain. */
   probeRecovery(): Promise<void>
   /** Returns the Raft leader, waiting for an election if there is none. */
   leader(): Promise<string>

@@ -1,5 +1,5 @@
 /**
- * A damaged save cannot be opened, and its mark may be gone, so it names no server that could reconcile it. A restore therefore asks
+ * A damaged save cannot be opened, and its mark may be gone, so it names no server that could reconcile it. A player's restore therefore asks
  * every server about the player, and replaces the save in the store.
  */
 import { flagOfScope } from '../base/model/advised-commands.js'
@@ -28,7 +28,7 @@ export async function confirmDamage(
   const { id, pattern, saves } = request
   if (pattern !== undefined)
     throw new InvalidArgumentError(
-      `the save of ${scope} is damaged, so a restore has to replace all of it; leave the pattern out`,
+      `the save of ${scope} is damaged, so restoring the player has to replace all of it; leave the pattern out`,
     )
   const store = requireLent(saves, 'store')
   const raw = await store.readRaw?.(id)

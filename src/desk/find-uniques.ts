@@ -1,4 +1,4 @@
-/** Searches the storages and the stored saves for the unique items that a restore would bring back. */
+/** Searches the storages and the stored saves for the unique items that a player's restore would bring back. */
 import type { IdentifiedSave } from '../saves/writing/save-archive.js'
 import { type Finding, MAX_NAMED, returningUniques } from './core/objections.js'
 import type { Proposal } from './core/proposal.js'
@@ -88,7 +88,7 @@ class UnreadableSaves {
   private further = 0
 
   add(kind: 'player' | 'chunk', { id, isIdLost }: IdentifiedSave): void {
-    // A save whose id is lost may be the very one that the restore replaces.
+    // A save whose id is lost may be the very one that the player's restore replaces.
     const owner = isIdLost ? `an unknown ${kind}, in the directory ${id}` : `${kind} ${id}`
     if (this.named.length < MAX_NAMED) this.named.push(`the save of ${owner}, which cannot be read`)
     else this.further += 1

@@ -20,9 +20,9 @@ export interface SavedStack extends ContainerStack<Amount> {
  */
 export interface LentSaves {
   /**
-   * Opens the save of a player or world that is offline, on a state that is not part of the running game. Spread `options`
+   * Opens the save of a player or chunk that is offline, on a state that is not part of the running game. Spread `options`
    * into those of `Saves.open()`. The caller closes the session. A backup uses it to reconcile the saves that a crash has
-   * left behind, and a restore to correct an inventory. Such a session gives way to any login, and rejects with NotFoundError
+   * left behind, and a player's restore to correct an inventory. Such a session gives way to any login, and rejects with NotFoundError
    * instead of creating a save.
    */
   readonly open?:
@@ -40,7 +40,7 @@ export interface LentSaves {
   itemsOf?(state: unknown): Iterable<SavedStack>
   /** The latest `SessionOptions.version` whose items `itemsOf` can list, 0 by default. Later saves are refused with SaveTooNewError. */
   readonly version?: number | undefined
-  /** The saves of chunks with machines, in which a restore looks for the unique items that it would bring back. */
+  /** The saves of chunks with machines, in which a player's restore looks for the unique items that it would bring back. */
   readonly chunks?: LentChunks | undefined
 }
 

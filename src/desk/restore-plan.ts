@@ -43,7 +43,7 @@ export interface NetMove extends ItemAmount {
   readonly world: string | undefined
 }
 
-/** A change that a restore leaves out, unless `acceptItems` names its `item`. */
+/** A change that a player's restore leaves out, unless `acceptItems` names its `item`. */
 export interface WithheldChange extends ItemAmount {
   /** 'held': it is or holds a unique item that exists already. 'doubt': its amount may be wrong, or is `excess`, and `acceptDoubling` includes it too. */
   readonly cause: 'held' | 'doubt'
@@ -55,7 +55,10 @@ export interface WithheldChange extends ItemAmount {
   readonly holders: readonly RankedHolder[]
 }
 
-/** What a restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over, unless the plan keeps that deal. */
+/**
+ * What a player's restore would do. Whatever it gives back may exist twice, if the player has dropped it or handed it over,
+ * unless the plan keeps that deal.
+ */
 export interface RestorePlan {
   /** The earlier save. Its `state` is the game's own, so that the game can copy more than items from it. */
   readonly save: Omit<EarlierSave, 'mark'>
@@ -65,10 +68,11 @@ export interface RestorePlan {
   readonly replacesDamaged: boolean
   /** What the player gets, or with a negative amount gives up. */
   readonly changes: readonly ItemAmount[]
-  /** The further changes that need the owner's consent. The restore makes the others without them. */
+  /** The further changes that need the owner's consent. The player's restore makes the others without them. */
   readonly withheld: readonly WithheldChange[]
   /**
-   * By how much the restore would raise each kind above its amount in the earlier save, less what the player has banked or dealt away since.
+   * By how much the player's restore would raise each kind above its amount in the earlier save, less what the player has
+   * banked or dealt away since.
    * The player has got that many since, and may have used them up, placed them or crafted with them.
    * They are `withheld` unless the owner consents.
    */
@@ -92,7 +96,7 @@ export interface RestorePlan {
   /** The keys of the items that stay as they are, because their amount is no whole number or their text is not known. */
   readonly skipped: readonly string[]
   /**
-   * Whether the restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, the ledgers leave
+   * Whether the player's restore refuses without `acceptDoubling`: the ledgers lack lines, items return beside `unpaid` ones, the ledgers leave
    * every change in doubt, or withholding the `excess` may destroy what was made of it. An excess alone is left out without a refusal.
    */
   readonly needsConsent: boolean
@@ -239,7 +243,7 @@ export async function draftRestore(host: DeskHost, request: PlanRequest, before?
   }
 }
 
-/** A restore leaves out what it cannot count, and would so change only one side of packing or crafting that. */
+/** A player's restore leaves out what it cannot count, and would so change only one side of packing or crafting that. */
 function doubtsAboutCount(which: string, { hasUnreadable, flaws }: Belongings, other: Belongings): string[] {
   if (!hasUnreadable && flaws.every((flaw) => other.flaws.includes(flaw))) return []
   const what = hasUnreadable ? 'an item that cannot be read' : 'an amount that is no whole number'

@@ -7,7 +7,7 @@ import { readAroundMark } from './lines-after-mark.js'
 const LIMIT = { timeoutMs: 10_000 }
 const READINGS_AT_ONCE = 8
 
-/** Reads the lines of a few scopes at a time. A world that was rolled back has thousands, whose searches would time out in each other's way. */
+/** Reads the lines of a few scopes at a time. A rollback of the whole game concerns thousands, whose searches would time out in each other's way. */
 export class ScopeLineReader {
   /** The end of the latest reading of each queue. Their callers are bounded by the saves that are being loaded. */
   private readonly queues: Promise<unknown>[] = []

@@ -43,7 +43,7 @@ export async function readPlayer(host: DeskHost, saves: LentSaves, id: string): 
     const mark = markOfStored(stored, scope)
     const { state } = stored
     unwrapState(state, scope)
-    // A later build's save must not pass for a damaged one, which a restore would replace.
+    // A later build's save must not pass for a damaged one, which a player's restore would replace.
     requireReadable(state, scope, saves)
     requireItems(new SaveReader(host.saves.itemParts, saves), state, scope)
     return {

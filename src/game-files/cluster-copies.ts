@@ -30,7 +30,7 @@ const SPARE_SLOTS = 256
 const SPARE_SUFFIX = /~[0-9a-f]{2}$/
 
 export interface ClusterCopy extends StateCopy {
-  /** The server's id, or one of its spare slots. Versions before 0.9.0 take each slot for a server. */
+  /** The server's id, or one of its spare slots. */
   readonly slot: string
 }
 

@@ -5,7 +5,7 @@
  * went on counting under its name, two states could get one version. Each run therefore counts under a random id of its own.
  *
  * Runs number their changes as a Lamport clock does, which shows which runs are the oldest, and a version drops those beyond
- * `MAX_RUNS`. Versions before 0.9.0 count under the server's name, and compare and join these vectors like their own.
+ * `MAX_RUNS`. A file from before 0.9.0 has a vector that counts under the server's name, which is compared and joined in the same way.
  */
 
 import type { StateVersion } from './saved-state.js'

@@ -115,9 +115,7 @@ export class LineSender {
   private whyUnheld(): string {
     if (!this.options.hasKeepers()) return 'no other server is a keeper'
     if (this.receivers().length > 0) return 'no keeper has confirmed them in time'
-    return this.feeds.size > 0
-      ? 'no keeper keeps a ledger'
-      : 'no keeper of version 0.6.0 or later can be reached'
+    return this.feeds.size > 0 ? 'no keeper keeps a ledger' : 'no keeper can be reached'
   }
 
   private tick(): void {

@@ -201,7 +201,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly snapshot: () => State
   /**
    * Saves at this interval, in milliseconds, and skips the write while nothing has changed. A player's session also saves at once
-   * after it inserts items that its stored save lacks. The default is 5,000 for a player and 30,000 for a world. An explicit
+   * after it inserts items that its stored save lacks. The default is 5,000 for a player and 30,000 for a chunk. An explicit
    * undefined leaves the saving to the game.
    */
   readonly autosaveMs?: number | undefined
@@ -210,7 +210,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
    * the stored save after so many milliseconds, and the session reconciles it when the server is back.
    * A server that is merely silent keeps the save for `takeOverSilentAfterMs`, which must not be shorter.
    *
-   * The default is 2,000 for a player, and an explicit undefined turns take-over off. A world has none by default, because every
+   * The default is 2,000 for a player, and an explicit undefined turns take-over off. A chunk has none by default, because every
    * move of a hopper would cause a save. It applies to saves that were written with this option.
    * The session saves after every move, takes this as the default of `maxUnsavedMs`, and refuses
    * provisional withdrawals and operation ids. `insert` has no options, and so never takes an id.
@@ -259,7 +259,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly ifOffline?: boolean | undefined
   /**
    * Rejects with SaveInUseError while a game has a session of the save, on this server or another, instead of ending that session.
-   * A world always refuses while another server's game has it. Unlike `ifOffline`, it takes the save over after a crash, and goes before the operator's commands.
+   * A chunk always refuses while another server's game has it. Unlike `ifOffline`, it takes the save over after a crash, and goes before the operator's commands.
    */
   readonly refuseOnline?: boolean | undefined
   /**
@@ -277,7 +277,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /** @internal Rejects with NotFoundError unless the stored save is one that this server's undo log continues. */
   readonly isGuessed?: boolean | undefined
   /**
-   * By default a login rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its worlds.
+   * By default a login rejects with SaveStoreForeignError unless the store is the one in which the mesh keeps its players, or its chunks.
    * The first login chooses that store, unless another mesh has it. Stores without an identity are not checked. False is for servers
    * that each have saves of their own.
    */
@@ -352,7 +352,7 @@ type Protecting = Pick<
   'autosaveMs' | 'onlyMeshStore' | 'takeOverAfterMs' | 'takeOverSilentAfterMs'
 >
 
-/** Fills in the defaults of a player or a world. An explicit undefined turns a timer off, but only false admits any store. */
+/** Fills in the defaults of a player or a chunk. An explicit undefined turns a timer off, but only false admits any store. */
 export function withDefaults<Given extends Protecting>(isPlayer: boolean, given: Given): Given & Protecting {
   const { autosaveMs, takeOverAfterMs } = PLAYER_OPTIONS
   const timers: Protecting = isPlayer ? { autosaveMs, takeOverAfterMs } : { autosaveMs: WORLD_AUTOSAVE_MS }

@@ -121,7 +121,7 @@ export interface SaveParts extends CheckpointParts {
   readonly heldByLasting: ((limit: Limit) => Promise<void>) | undefined
 }
 
-/** Waits briefly for the moves of a player or world to reach a peer. If this server never returns, they survive only there. */
+/** Waits briefly for the moves of a player or chunk to reach a peer. If this server never returns, they survive only there. */
 export async function movesReplicated(
   { log, replicated }: SaveParts,
   scope: string,

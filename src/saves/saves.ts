@@ -1,7 +1,7 @@
 /**
  * Assembles a server's save sessions from the parts in `server/`. docs/internals/saves.md explains the design.
  *
- * Each save belongs to a *scope*, a player or world, and has a *mark*, a position in the undo log of the server that
+ * Each save belongs to a *scope*, a player or chunk, and has a *mark*, a position in the undo log of the server that
  * wrote it. A save that was taken over from an absent server *carries* that server's mark. A *lent* session is one that
  * the library opens for an offline player, through a function of the game.
  */
@@ -32,14 +32,14 @@ import { SaveSession } from './session/save-session.js'
 
 /** A save that no other server can load without this one. */
 export interface UnreconciledSave {
-  /** Its player or world. */
+  /** Its player or chunk. */
   readonly scope: CheckpointScope
   /** Whether it has a session on this server now, also through the game API. A clean close takes it off the list. */
   readonly isOpen: boolean
 }
 
 /**
- * `node.saves`: keeps the saves of players and worlds consistent with the storages, across crashes and across servers.
+ * `node.saves`: keeps the saves of players and chunks consistent with the storages, across crashes and across servers.
  * See docs/guide/saves.md.
  */
 export class Saves {
@@ -90,10 +90,10 @@ export class Saves {
   }
 
   /**
-   * Loads a player or world on this server. It reads the stored save and, unless that was closed cleanly, has the server
+   * Loads a player or chunk on this server. It reads the stored save and, unless that was closed cleanly, has the server
    * that wrote it end its session and undo the operations since. It then calls `apply`, corrects the inventory by what
    * could not be undone, and writes a first save that names this server. An earlier session of the scope, on this server
-   * or another, is closed, but a world that another server's game has is refused. A server with a new data directory first waits
+   * or another, is closed, but a chunk that another server's game has is refused. A server with a new data directory first waits
    * up to ten seconds until it has met its mesh. After a restart, a login first waits up to five seconds for a majority of the voters, and with
    * `standingReport` for as long as that takes.
    *

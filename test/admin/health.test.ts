@@ -255,7 +255,7 @@ t.test('a refusal without a name is forgotten once a server links', async (t) =>
   t.same(log.current(), [])
 })
 
-t.test('locked items come with the remedy for the member that a takeover waits for', async (t) => {
+t.test('items out of reach come with the remedy for the member that a reclaim waits for', async (t) => {
   const remedyOf = (given: Record<string, unknown>) =>
     judge(facts({ b: offDuty, ...given })).findings[0]!.remedy
   const retiring = [{ serverId: 'd', phase: 'fenced', waitsFor: ['b'] }]
@@ -268,7 +268,7 @@ t.test('advice calls an absence a stop only if it knows that, and a retired serv
   const messagesOf = (given: Record<string, unknown>) =>
     advise(facts({ raft: undefined, ...given })).map(({ message }) => message)
   const b = { status: 'unknown', outOfReach: 5n }
-  t.strictSame(messagesOf({ b }), ['the absence of b has locked 5 items'])
+  t.strictSame(messagesOf({ b }), ['the absence of b has put 5 items out of reach'])
   t.strictSame(messagesOf({ b, isRetired: true }), [])
 })
 

@@ -136,7 +136,10 @@ t.test('stop warns of an unfinished hand-over', async (t) => {
   const { node, run } = await loneServer(t)
   coreOf(node).keepers.wasCutShort = true
   await serveAdmin(node, { onStop: () => node.stop() })
-  t.match(await run('stop', '--json'), { stdout: /"hand_over_unfinished": ?true/, stderr: /may stay locked/ })
+  t.match(await run('stop', '--json'), {
+    stdout: /"hand_over_unfinished": ?true/,
+    stderr: /may stay out of reach/,
+  })
 })
 
 t.test('stop warns of rights that it has kept', async (t) => {

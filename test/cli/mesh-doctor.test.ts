@@ -52,7 +52,7 @@ t.test(
     await finding(a, 'rights')
     t.match(await a.run(['doctor']), {
       exitCode: 1,
-      stdout: /advice \(keepers\): the stop of c has locked 40 items/,
+      stdout: /advice \(keepers\): the stop of c has put 40 items out of reach/,
     })
   },
 )
@@ -75,7 +75,7 @@ t.test('a wrong secret is named on both sides, and nobody is told to retire anyb
   await healthy(a)
 })
 
-t.test('the items of a retired server are reported as locked until they have passed on', async (t) => {
+t.test('the items of a retired server are reported as out of reach until they have passed on', async (t) => {
   const { a, b, c, mesh } = await servedThree(t)
   const d = await mesh.start('d', { peers: [a.node.address], raft: RAFT })
   await d.ready
@@ -89,8 +89,8 @@ t.test('the items of a retired server are reported as locked until they have pas
     }),
     { stderr: /process of d is only frozen.*exists twice/ },
   )
-  t.match(await finding(b, 'rights', /locked/), {
-    message: /^40 items are locked.* d from before/,
+  t.match(await finding(b, 'rights', /items are out of reach, because their rights lie/), {
+    message: /^40 items are out of reach.* d from before/,
     remedy: /once (b, )?c can/,
   })
   await mesh.start('c', { listen, raft: RAFT })

@@ -75,19 +75,22 @@ t.test('the health check learns how long an engine has left its insertions withh
   t.notOk(a.storage('vault').tryWithdraw('gem', 1))
 })
 
-t.test('a restarted game hears first of the saves that lock items, and is told to hurry', async (t) => {
-  const { game, mesh } = await unsavedGems(t, { claimed: true })
-  const stranded = async (instance: string) => {
-    await mesh.passUntil(game.runner.claim(holder.client, instance))
-    const { awaited, saves } = await game.call({ op: 'saves.stranded', holder: { ...holder, instance } })
-    return [awaited, ...saves.map((save: Json) => save.scope.player)]
-  }
-  t.strictSame(await stranded('second'), [false, 'ann'])
-  const { mark, position } = await game.call({ op: 'saves.open', scope: { player: 'zoe' }, ...WITHHELD })
-  await game.call({ op: 'saves.confirm', session: mark, position })
-  await game.call(move('insert', 'gem', 1, { session: mark }))
-  t.strictSame(await stranded('third'), [true, 'zoe', 'ann'])
-})
+t.test(
+  'a restarted game hears first of the saves that keep items out of reach, and is told to hurry',
+  async (t) => {
+    const { game, mesh } = await unsavedGems(t, { claimed: true })
+    const stranded = async (instance: string) => {
+      await mesh.passUntil(game.runner.claim(holder.client, instance))
+      const { awaited, saves } = await game.call({ op: 'saves.stranded', holder: { ...holder, instance } })
+      return [awaited, ...saves.map((save: Json) => save.scope.player)]
+    }
+    t.strictSame(await stranded('second'), [false, 'ann'])
+    const { mark, position } = await game.call({ op: 'saves.open', scope: { player: 'zoe' }, ...WITHHELD })
+    await game.call({ op: 'saves.confirm', session: mark, position })
+    await game.call(move('insert', 'gem', 1, { session: mark }))
+    t.strictSame(await stranded('third'), [true, 'zoe', 'ann'])
+  },
+)
 
 for (const [keeper, options] of [
   ['a store', WITHHELD],

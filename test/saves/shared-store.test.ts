@@ -4,7 +4,7 @@ import { type CheckpointScope, folderSaves, plainInventory } from '../../src/ind
 import { temporaryDirectory } from '../cli/harness.js'
 import { LoopbackMesh } from '../node/loopback-mesh.js'
 
-t.test('players and worlds may share one store, which another mesh of that name may not use', async (t) => {
+t.test('players and chunks may share one store, which another mesh of that name may not use', async (t) => {
   const folder = join(await temporaryDirectory(t), 'saves')
   async function visit(scopes: CheckpointScope[]) {
     const node = await new LoopbackMesh(t).start('zone', { found: true })

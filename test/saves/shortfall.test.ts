@@ -102,7 +102,7 @@ t.test('a window follows servers that come and go, although no quantity changes'
     const { available, locked } = shown!.entries[0]!
     return [available, locked?.message]
   }
-  const starting = '24 are locked until this server, game, has caught up with its peers'
+  const starting = '24 are out of reach until this server, game, has caught up with its peers'
   t.same(await slotAfter(500), [1n, `${message}; ${starting}`])
   const back = await mesh.start('hub')
   t.same(await slotAfter(10_000), [25n, undefined])
@@ -110,7 +110,7 @@ t.test('a window follows servers that come and go, although no quantity changes'
   t.same(await slotAfter(500), [25n, message])
 })
 
-t.test('the holders are bounded, and never have more than is locked', async (t) => {
+t.test('the holders are bounded, and never have more than is out of reach', async (t) => {
   const conditions = { isCertain: () => true, isSuperseded: (replica: string) => replica === 'b@1' }
   const reach = { self: 'a@1', reachable: new Set<string>(), conditions }
   const many = lockedItems(70n, new Map([...'cdefghi'].map((name) => [`${name}@1`, 10])), reach)

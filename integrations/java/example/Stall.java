@@ -25,7 +25,7 @@ public record Stall(SiloMeshClient mesh, String owner, InventorySession seller) 
         return collect("stall:" + owner, null).thenCompose(done -> collect("mailbox:" + owner, null));
     }
 
-    /** What does not fit into the inventory, or is locked on another server, stays for the next time. */
+    /** What does not fit into the inventory, or is out of reach, stays for the next time. */
     private CompletableFuture<Void> collect(String storage, String after) {
         return mesh.storage(storage).list(null, PAGE_SIZE, after).thenCompose(page -> {
             CompletableFuture<Void> taken = CompletableFuture.allOf(page.entries().stream()

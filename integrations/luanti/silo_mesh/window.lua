@@ -9,7 +9,7 @@ local COLUMNS, ROWS = 8, 4
 local REACH = 12
 local LONGEST_SEARCH = 64
 local ASK_STANDING_S = 1
--- An empty or locked chest would otherwise look like a loss.
+-- A chest that is empty, or whose items are out of reach, would otherwise look like a loss.
 local STANDINGS = { loading = "Loading...", refused = "Server refused" }
 
 -- The open windows, by the name of their player.

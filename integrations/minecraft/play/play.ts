@@ -219,7 +219,7 @@ export async function play(options: PlayOptions): Promise<boolean> {
   }
 }
 
-/** The count has closed the saves of the worlds, so the servers are started anew. */
+/** The count has closed the saves of the machines, so the servers are started anew. */
 async function stay(
   servers: readonly GameServer[],
   version: string,

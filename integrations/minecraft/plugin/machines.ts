@@ -44,7 +44,7 @@ export class WorldMachines {
     return machine && { session: this.loaded!.session, inventory: machine.inventory }
   }
 
-  /** The world's session ends with that of a player who is taken over in the middle of a deal with a machine. */
+  /** The machines' session ends with that of a player who is taken over in the middle of a deal with a machine. */
   private async ended(reason: Error): Promise<void> {
     this.loaded = undefined
     const mayReload = reason instanceof SaveGroupEndedError || reason instanceof SaveStateRefusedError

@@ -105,7 +105,7 @@ export class Absences {
     if (this.standing.has(member)) this.prepareReturn(member)
     await operator.start(member)
     if (!this.copies.delete(member)) return
-    // The operator confirms that the original is gone, so that the copy takes over its rights.
+    // The operator confirms that the original is gone, so that the copy reclaims its rights.
     await operator.stop(member)
     member.machine.disk.openOrCreate(`/data/${MOVED_FILE}`)
     await operator.start(member)

@@ -112,12 +112,12 @@ export const FAMILIES: Readonly<Record<string, Family>> = {
     seconds(withdrawals.oldestMs),
   ),
   logins_total: {
-    help: 'Loads of players and worlds, also through the game API. The outcome is opened, taken-over, the code of an error, other-error for an unusual code, or game-error.',
+    help: 'Loads of players and chunks, also through the game API. The outcome is opened, taken-over, the code of an error, other-error for an unusual code, or game-error.',
     labels: ['save', 'outcome'],
     read: ({ logins }) => logins,
   },
   open_sessions: {
-    help: 'Players and worlds that are being played on this server, also through the game API.',
+    help: 'Players and chunks that are being played on this server, also through the game API.',
     labels: ['save'],
     read: ({ openSessions }) => Object.entries(openSessions).map(([save, count]) => [[save], count]),
   },

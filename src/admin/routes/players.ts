@@ -118,7 +118,7 @@ export const playerRoutes = {
   ),
   player_restore_preview: call(
     'POST /v1/player/restore/preview',
-    "Work out what a restore would do with the owner's consent, and change nothing",
+    "Work out what a player's restore would do with the owner's consent, and change nothing",
     { ...choice, accept_doubling: flag, accept_items: v.exactOptional(texts) },
     v.object(plan),
   ),

@@ -69,7 +69,7 @@ export const saveRoutes = {
   ),
   save_store_use: call(
     'POST /v1/saves/stores/use',
-    'Move the mesh to a store of saves that it refuses, for players or worlds if that is given, and refuse the present one instead',
+    'Move the mesh to a store of saves that it refuses, for players or chunks if that is given, and refuse the present one instead',
     { id: v.string(), holds: v.exactOptional(v.picklist(['player', 'world'])), timeout_ms: timeoutMs },
     v.object({
       id: v.string(),

@@ -631,7 +631,7 @@ export class RetirementRefusedError extends SiloMeshError {
 }
 
 /**
- * This server was retired, and other servers have taken over the writes that they had received from it. Restart it
+ * This server was retired, and other servers have reclaimed the writes that they had received from it. Restart it
  * to join as a new server; its unreplicated writes are then listed in a file in its data directory.
  */
 export class ServerRetiredError extends SiloMeshError {
@@ -854,7 +854,7 @@ export class SaveInUseError extends SiloMeshError {
   constructor(scope: string, serverId: string) {
     super(
       String(scope).startsWith('world:')
-        ? `${scope} is loaded on server ${serverId}; unload it there first, or give the worlds of different servers different names`
+        ? `${scope} is loaded on server ${serverId}; unload it there first, or give the chunks of different servers different names`
         : `${scope} is online on server ${serverId}; make the change there, or try again after the logout`,
     )
     this.serverId = serverId

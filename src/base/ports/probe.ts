@@ -80,7 +80,7 @@ export interface ProbeEvents {
   /** The time that shared state uses was wrong here by `byMs`, compared with the linked servers. */
   timeCorrected: { readonly byMs: number }
 
-  /** This server began to take over the cells of its former replicas up to `last`. */
+  /** This server began to reclaim the cells of its former replicas up to `last`. */
   foldBegun: { readonly partition: string; readonly last: string }
   /** Every known server holds the fold, which ends with the write `doneAt`: the former replicas are dropped. */
   foldReleased: { readonly partition: string; readonly last: string; readonly doneAt: number }

@@ -18,7 +18,7 @@ const JSON_SAFE: object = Object.create(Object.prototype, {
 })
 
 /**
- * Makes an object that is handed to the application safe for JSON and loggers. Its own fields are as before; `toJSON` is
+ * Makes an object that is handed to the application safe for JSON and loggers. Its own fields are unchanged; `toJSON` is
  * inherited, so it shows neither in loops nor in comparisons of fields.
  */
 export function jsonSafe<T extends object>(value: T): T {

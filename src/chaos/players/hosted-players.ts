@@ -147,7 +147,7 @@ export class HostedPlayers {
 
   /**
    * Moves one coin to or from each storage. Returns false if the errand must be repeated: the player could not log in, or a
-   * slow save has held up an insertion, whose vault would later pass for locked.
+   * slow save has held up an insertion, whose vault would later seem to be out of reach.
    */
   async runErrand({ character, kind, storages }: Errand): Promise<boolean> {
     const visit = await this.open(character)

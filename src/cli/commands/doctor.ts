@@ -58,7 +58,7 @@ async function doctor(context: CommandContext, options: CommonOptions): Promise<
   if (inTransit !== '0') stdout.write(`\n${inTransit} items are in transit between worlds\n`)
   if ('servers' in health && health.is_counting)
     stdout.write(
-      '\nitems are still being counted, so findings about locked items may be missing or out of date\n',
+      '\nitems are still being counted, so findings about items out of reach may be missing or out of date\n',
     )
   if ('servers' in health && health.history !== undefined)
     stdout.write(`\nhistory: ${describeHistory(health.history, context.environment.clock.wallMs())}\n`)

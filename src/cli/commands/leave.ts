@@ -11,7 +11,7 @@ import { addPlayerCommands } from './player.js'
 import { addSaveDecisions } from './save-decisions.js'
 import { addStoreCommands } from './save-stores.js'
 
-const LEAVING = `The server settles what it owes and hands over its rights. The others take over what it wrote, and majorities no longer
+const LEAVING = `The server settles what it owes and hands over its rights. The others reclaim what it wrote, and majorities no longer
 count it. Then it stops. When it is started again, it begins as a new server. It does not leave while nobody could take its place:
 the error says what is missing. If the last save of an open session fails with moves in it, the server stops without leaving.
 It first reconciles the saves that were left open earlier, if the game has lent them. It needs --yes, or an answer in a terminal,

@@ -11,9 +11,9 @@ import { isStopped, risksOfRetiring } from './retirement-risks.js'
 const TONES: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'doubtful', dead: 'bad', left: 'dim' }
 
 const RECLAIMING = `Two processes have run under the name of this server, as after a copy of its data directory. What the other one
-wrote stays locked, because it may still run. Use this only when it is gone for good.`
+wrote stays out of reach, because it may still run. Use this only when it is gone for good.`
 
-const RETIRING = `The other servers take over what they know of them, with all rights and open withdrawals. Before that each server of
+const RETIRING = `The other servers reclaim what they know of them, with all rights and open withdrawals. Before that each server of
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
 retired server that comes back has to be started again. It then begins as a new one. Make sure that it has ended, since
 one that is only cut off goes on spending its items. The mesh loses a world's items
@@ -95,9 +95,9 @@ async function retire(
   }
   for (const { phase, server_id, waits_for } of done.retiring) {
     const others = waits_for.join(', ')
-    const what = phase === 'taken' ? `is taken over by ${others}` : `waits for ${others}`
+    const what = phase === 'taken' ? `is reclaimed by ${others}` : `waits for ${others}`
     context.stdout.write(
-      `${server_id} is retired, and ${others === '' ? 'is about to be taken over' : what}\n`,
+      `${server_id} is retired, and ${others === '' ? 'is about to be reclaimed' : what}\n`,
     )
   }
   // A retirement that is over is no longer listed.
@@ -113,8 +113,8 @@ async function reclaim(context: CommandContext, options: CommonOptions): Promise
       'Items that players withdrew at the original now exist twice if no remaining server or restored backup knows of the withdrawal.\n',
     )
   if (options.json) printJson(context.stdout, done)
-  else if (done.taken_over.length === 0) context.stdout.write('there was nothing to take over\n')
-  else context.stdout.write(`${done.server_id} takes over what ${done.taken_over.join(', ')} wrote\n`)
+  else if (done.taken_over.length === 0) context.stdout.write('there was nothing to reclaim\n')
+  else context.stdout.write(`${done.server_id} reclaims what ${done.taken_over.join(', ')} wrote\n`)
 }
 
 async function release(context: CommandContext, server: string, options: CommonOptions): Promise<void> {

@@ -56,11 +56,11 @@ async function stop(context: CommandContext, options: StopOptions): Promise<numb
   const { hand_over_unfinished: isUnfinished, kept_rights: hasKeptRights, unsaved } = outcome ?? {}
   if (hasKeptRights)
     context.stderr.write(
-      `warning: no keeper could take the rights of ${server_id}, so their items stay locked until it returns\n`,
+      `warning: no keeper could take the rights of ${server_id}, so their items stay out of reach until it returns\n`,
     )
   else if (isUnfinished)
     context.stderr.write(
-      `warning: the hand-over ran out of time or lost a keeper, so items may stay locked until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
+      `warning: the hand-over ran out of time or lost a keeper, so items may stay out of reach until ${server_id} returns. Before a long downtime, start it and run \`silo-mesh hand-over\`\n`,
     )
   if (options.json)
     printJson(context.stdout, {

@@ -32,7 +32,7 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
   const subcommand = (name: string, description: string, help: string) =>
     addClientOptions(saves.command(name).description(description))
       .option('--player <id>', 'the save of that player, as the game names it')
-      .addOption(new Option('--world <id>', 'the save of that world').conflicts('player'))
+      .addOption(new Option('--world <id>', 'the save of that chunk').conflicts('player'))
       .addHelpText('after', `\n${help}`)
   addTimeout(
     subcommand('accept', 'Make saves load that nobody can reconcile', `${ACCEPTING}\n\n${OF_RESTORED_STORE}`),

@@ -16,7 +16,7 @@ const HOLDS = { players: 'player', chunks: 'world' } as const
 const LISTING = `The mesh remembers each table or folder from which a server has loaded a save, until all of those servers have left.
 A backup is consistent only if it has every store with an identity. The others cannot be checked.`
 
-const FORGETTING = `Backups then count as consistent without this store, so forget it only if no player or world needs its saves.
+const FORGETTING = `Backups then count as consistent without this store, so forget it only if no player or chunk needs its saves.
 No save is deleted. A server that has a session in the store, or opens one later, makes the mesh remember it again.`
 
 const USING = `The mesh then accepts the saves of this store, and refuses those of the store that it has used so far. Unless
@@ -26,7 +26,7 @@ const CARRYING = `The game then carries saves over from this store, without the 
 That mesh must never use the store again.`
 
 const UNSEALED = `No running server could mark this store, so the mesh also accepts its original and its other copies, or only the copy that
-an earlier choice has marked. Repeat this command while a server of version 0.8.0 or later uses the store.`
+an earlier choice has marked. Repeat this command while a running server uses the store.`
 
 export function addStoreCommands(saves: Command, context: CommandContext): void {
   const subcommand = (name: string, description: string, help: string) =>

@@ -83,18 +83,18 @@ async function status(context: CommandContext, options: CommonOptions): Promise<
   if (status.freeing_waits_for.length > 0)
     lines.push([
       'memory',
-      `for used-up items cannot be reclaimed until these servers respond: ${status.freeing_waits_for.join(', ')}`,
+      `for used-up items cannot be freed until these servers respond: ${status.freeing_waits_for.join(', ')}`,
     ])
   for (const { phase, server_id, waits_for } of status.retiring)
     lines.push([
       'retired',
-      `${server_id} ${phase === 'taken' ? 'is being taken over by' : 'will be taken over after reports from'} ${waits_for.join(', ') || 'all'}`,
+      `${server_id} ${phase === 'taken' ? 'is being reclaimed by' : 'will be reclaimed after reports from'} ${waits_for.join(', ') || 'all'}`,
     ])
   if (status.written_elsewhere.length > 0) {
     const others = status.written_elsewhere.join(', ')
     lines.push([
       'rights',
-      `held by ${others} stay locked, because another process may still use them: see \`silo-mesh reclaim\``,
+      `held by ${others} stay out of reach, because another process may still use them: see \`silo-mesh reclaim\``,
     ])
   }
   for (const [name, value] of lines) stdout.write(`${name.padEnd(11)}${value}\n`)

@@ -19,7 +19,7 @@ const TRY_MS = 2_000
 export interface Waiter {
   readonly key: string
   readonly use: LeaseUse
-  /** Whether the waiter's key is in the store. It is 'unknown' as long as a write may still put it there. */
+  /** Whether the waiter's key is in the strong keys. It is 'unknown' as long as a write may still put it there. */
   state: 'absent' | 'present' | 'unknown'
   /** What a holder's release writes besides deleting the waiter. By default it only withdraws the intent. */
   release?: readonly Operation[]
@@ -28,7 +28,7 @@ export interface Waiter {
 }
 
 /**
- * Deletes waiters from the store, retrying until the deletion is confirmed. Otherwise a lease that is renewed for
+ * Deletes waiters from the strong keys, retrying until the deletion is confirmed. Otherwise a lease that is renewed for
  * other locks would keep them alive. So would, for its whole term, one that this server has given up during an outage: the group
  * starts every term anew when it is back.
  */

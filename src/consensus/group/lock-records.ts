@@ -63,7 +63,7 @@ export interface GuardedWrites {
   isObsolete(replica: ReplicaId): boolean
 }
 
-/** The orphaned intents and the doubts that the store keeps. Beyond that, the oldest are forgotten. */
+/** The orphaned intents and the doubts that the strong keys hold. Beyond that, the oldest are forgotten. */
 export const MAX_ORPHANED_INTENTS = 1_024
 /** The stale records of one kind that a release deals with. Four such batches and its own writes fit a transaction. */
 const MAX_REMOVALS = (STATE_MACHINE_LIMITS.maxOperations - 8) / 4
@@ -72,7 +72,7 @@ const MAX_REMOVALS = (STATE_MACHINE_LIMITS.maxOperations - 8) / 4
 export class LockRecords {
   private recorded = 0
   /**
-   * The keys of positions whose writes are lost. They stay in the store, since other locks share them. Each addition
+   * The keys of positions whose writes are lost. They stay in the strong keys, since other locks share them. Each addition
    * removes those whose key is gone.
    */
   private readonly lost = new Set<string>()

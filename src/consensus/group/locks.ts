@@ -90,7 +90,7 @@ export class Locks {
     this.cleanup = new LockCleanup({ ...options, gates: this.gates })
   }
 
-  /** Must be called once the store can be read. */
+  /** Must be called once the strong keys can be read. */
   start(): void {
     this.unwatch ??= this.options.store.watch(DOUBT_PREFIX, () => void this.answerDoubts())
     void this.answerDoubts()

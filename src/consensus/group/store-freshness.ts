@@ -17,7 +17,7 @@ export interface StoreFreshnessOptions {
   readonly disk: Pick<RaftDisk, 'group' | 'hardStateRecord' | 'isFilling'>
   /** Resolves when the record, and all that was journalled before it, is durable. */
   readonly journal: (record: Uint8Array) => Promise<void>
-  /** Whether other servers may have written to a store of which this one has no copy yet. */
+  /** Whether other servers may have written to strong keys of which this one has no copy yet. */
   readonly expectsData: () => boolean
 }
 

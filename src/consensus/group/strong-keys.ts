@@ -35,7 +35,7 @@ export interface TransactionResult {
   /** Position of the first comparison that did not hold, or -1. */
   readonly failedComparison: number
   /**
-   * The store's revision after the transaction. It exceeds that of every earlier put, so it can serve as a fencing
+   * The revision of the strong keys after the transaction. It exceeds that of every earlier put, so it can serve as a fencing
    * token.
    */
   readonly revision: number
@@ -56,7 +56,7 @@ export interface ListPart {
 }
 
 /**
- * The mesh's strongly consistent key/value store (one Raft group), as code on one server sees it.
+ * The mesh's strong keys, which live in the Raft group or a backend, as code on one server sees them.
  *
  * Writes take effect once, on all servers in one order. They throw
  *  - NoQuorumError: not done, certainly (no leader or majority within the timeout);

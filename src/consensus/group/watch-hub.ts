@@ -17,7 +17,7 @@ const EVENTS_PER_CALL = 256
  * grow.
  */
 export class WatchHub {
-  /** One for each part of this server that follows the store, until that part stops. */
+  /** One for each part of this server that follows the strong keys, until that part stops. */
   private readonly watches = new Set<Watch>()
 
   constructor(private readonly machine: () => StateMachine) {}

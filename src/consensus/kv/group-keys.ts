@@ -1,5 +1,5 @@
 /**
- * What a group says of itself, in its own store.
+ * What a group says of itself, in its own strong keys.
  *
  *     group/members      most members that the group has had (see `MemberCount`), as decimal text
  *     group/ended        id of the group that goes on instead; from then on this one executes nothing
@@ -10,7 +10,7 @@
  *     retired            put with each change of a server that is gone for good; has no value
  *     retired/<server>            a server that is gone for good: see mesh/membership/core/retirement.ts
  *     retired-bytes/<key>/<hash>/<number>   a part of such an entry, or of a report: see mesh/membership/retirement-parts.ts
- *     retired-held/<server>/<member>   what a member holds of it, until it has been taken over
+ *     retired-held/<server>/<member>   what a member holds of it, until it has been reclaimed
  *     retired-reported/<server>   put with each such report, so that one comparison covers all of them; has no value
  *     retired-standing/<member>   the run of a member that uses standing reports, and its report while it is stopped
  *     retired-standing            put with each change of those, for the same reason; has no value

@@ -9,7 +9,7 @@ import { text } from './values.js'
 
 /**
  * A spatial index of anchors, with one octree per world. A tree is built on the first search in its world and then
- * follows the store. Worlds without anchors have no tree.
+ * follows the strong keys. Worlds without anchors have no tree.
  */
 export class AnchorPlaces {
   /** One index for each world that was searched, removed with its last anchor. */
@@ -46,7 +46,7 @@ export class AnchorPlaces {
   }
 
   private changed(change: StrongChange): void {
-    // Changes were missed, so the next search rebuilds its tree from the store.
+    // Changes were missed, so the next search rebuilds its tree from the strong keys.
     if (change.kind === 'reset') {
       this.worlds.clear()
       return
@@ -73,7 +73,7 @@ export class PlacedAnchor {
   ) {}
 
   /**
-   * Returns the anchor. Every position key in the store has one (RAFT-16).
+   * Returns the anchor. Every position key among the strong keys has one (RAFT-16).
    * @throws FrameError if a later version wrote the anchor
    */
   read(): Anchor {

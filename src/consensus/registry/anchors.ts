@@ -290,7 +290,7 @@ export class Anchors {
     return this.#parts.feed.watchAnchors(options.signal)
   }
 
-  /** @internal As `peek`, also before the first load, for a caller that looks again whenever the store changes. */
+  /** @internal As `peek`, also before the first load, for a caller that looks again whenever the strong keys change. */
   find(id: string): Anchor | undefined {
     const found = this.#parts.store.get(anchorKey(id))
     return found && anchorOf(found)

@@ -12,7 +12,7 @@ import { CLAIM_AFTER_MS, type Turn } from './turns.js'
 /** The most attempts at a change whose conditions fail although they stay the same. */
 export const MAX_ATTEMPTS = 32
 
-/** A transaction planned from one reading of the store. */
+/** A transaction planned from one reading of the strong keys. */
 export interface Plan {
   readonly comparisons: readonly Comparison[]
   readonly operations: readonly Operation[]

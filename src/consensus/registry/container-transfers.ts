@@ -192,7 +192,7 @@ export class ContainerTransfers {
     return this.findAt(place)
   }
 
-  /** @internal As `at`, also before the first load, for a caller that looks again whenever the store changes. */
+  /** @internal As `at`, also before the first load, for a caller that looks again whenever the strong keys change. */
   findAt({ world, position }: ContainerPlace): ContainerTransfer[] {
     const prefix = containerAtKey(checkWorldId(world), checkPosition(position), '')
     return this.#parts.store.list(prefix).flatMap(({ key }) => this.find(lastSegment(key)) ?? [])

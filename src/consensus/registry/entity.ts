@@ -6,7 +6,7 @@ import { ConflictError, FrameError, InvalidArgumentError, NotFoundError } from '
 import { MAX_SERVER_ID_LENGTH } from '../../base/model/identity.js'
 import type { KeyValue } from '../kv/key-value-store.js'
 
-/** The part of a store entry from which an entity is decoded. */
+/** The part of an entry of the strong keys from which an entity is decoded. */
 export type StoredEntity = Pick<KeyValue, 'key' | 'modRevision' | 'value'>
 
 /** What anchors and transfers have in common. */
@@ -58,7 +58,7 @@ export function requireVersion<E extends Entity>(
 /** Who created and last updated an entity, and when. It is encoded before the content. */
 export type Authorship = Pick<Entity, 'createdBy' | 'createdAtMs' | 'updatedBy' | 'updatedAtMs'>
 
-/** `id` and `version` are the key and its revision in the store, so they are not part of the value. */
+/** `id` and `version` are the key and its revision in the strong keys, so they are not part of the value. */
 export function encodeEntity(
   authorship: Authorship,
   content: WireValue,

@@ -46,17 +46,17 @@ interface FeedSource {
 }
 
 const ANCHORS_AND_TRANSFERS: FeedSource = { watched: ENTITY_PREFIX, listed: [ANCHOR_PREFIX, TRANSFERS.stem] }
-/** Container transfers lie outside the prefix that earlier versions watch, so they need a feed of their own. */
+/** Container transfers lie outside the prefix of the other entities, so they need a feed of their own. */
 export const CONTAINERS: FeedSource = {
   watched: CONTAINER_TRANSFERS.stem,
   listed: [CONTAINER_TRANSFERS.stem],
 }
 
 /**
- * Reports all changes of anchors and transfers in order, from a single watch on the store.
+ * Reports all changes of anchors and transfers in order, from a single watch on the strong keys.
  *
- * The feed keeps the last reported state of each entity, as references to entries that the store holds anyway. When
- * a reset shows that the store has skipped changes, the feed reports the difference between that state and the
+ * The feed keeps the last reported state of each entity, as references to entries that the strong keys hold anyway. When
+ * a reset shows that the watch has skipped changes, the feed reports the difference between that state and the
  * current one, so every listener converges on the current state.
  */
 export class RegistryFeed {
@@ -72,10 +72,10 @@ export class RegistryFeed {
   private startRevision = 0
   /**
    * A new incarnation, and a member whose group has ended, begin with an empty store and fill it from the log. Their entities
-   * have not been deleted, so the feed is silent until the store has caught up.
+   * have not been deleted, so the feed is silent until the strong keys have caught up.
    */
   private isRefilling = false
-  /** False on a new server, whose store has always been empty. */
+  /** False on a new server, whose strong keys have always been empty. */
   private hasReadStore = false
   private stopped = false
 
@@ -100,7 +100,7 @@ export class RegistryFeed {
     this.startRevision = 0
   }
 
-  /** Called when the store is known to be current. If it was emptied, this reports what has really changed. */
+  /** Called when the strong keys are known to be current. If they were emptied, this reports what has really changed. */
   caughtUp(): void {
     if (!this.isRefilling) return
     this.isRefilling = false
@@ -108,7 +108,7 @@ export class RegistryFeed {
     this.compareWithStore()
   }
 
-  /** Ends the streams. Listeners hear the store until that stops too, because the next start reports nothing again. */
+  /** Ends the streams. Listeners hear of changes until the strong keys stop too, because the next start reports nothing again. */
   stop(): void {
     this.stopped = true
     for (const stream of this.streams) stream.end()
@@ -180,7 +180,7 @@ export class RegistryFeed {
       return
     }
     const known = this.known.get(key)
-    // Skip events that `compareWithStore` already reported because the store was ahead of its watch.
+    // Skip events that `compareWithStore` already reported because the strong keys were ahead of their watch.
     if (event.kind === 'put' && known !== undefined && known.modRevision >= event.revision) return
     if (event.kind === 'delete' && (known === undefined || known.modRevision >= event.revision)) return
     this.replace(key, event.kind === 'put' ? event.current : undefined, event.revision)

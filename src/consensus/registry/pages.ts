@@ -17,7 +17,7 @@ export interface PageOptions {
 export interface Page<T> {
   /** At most `limit` entries. */
   readonly entries: readonly T[]
-  /** Revision of the store that the page shows. */
+  /** Revision of the strong keys that the page shows. */
   readonly revision: number
   /** The cursor to pass as `after` to get the next page, or undefined on the last page. */
   readonly next: string | undefined
@@ -34,7 +34,7 @@ export function checkPageOptions({ limit, after }: PageOptions): void {
 
 /**
  * Reads one page of the keys under one or several prefixes, mapped through `read`. Keys for which it returns undefined
- * are skipped and do not count towards the limit. The cost depends on the keys visited, not on the size of the store. An
+ * are skipped and do not count towards the limit. The cost depends on the keys visited, not on the number of strong keys. An
  * entry that changes between two pages may or may not be seen; no other entry is missed or repeated.
  */
 export function readPage<T>(

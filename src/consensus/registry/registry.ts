@@ -29,9 +29,9 @@ export interface RegistryOptions {
   readonly serverId: string
   /** The namespace given to item ids that have none. Default 'minecraft'. */
   readonly itemNamespace?: string
-  /** The registry keeps this object in step with the renames in the store. */
+  /** The registry keeps this object in step with the renames in the strong keys. */
   readonly names?: RenamedIds
-  /** @throws NotLoadedError if this server has never loaded its mesh, so that its copy of the store says nothing */
+  /** @throws NotLoadedError if this server has never loaded its mesh, so that its copy of the strong keys says nothing */
   readonly requireLoaded?: () => void
   /** Called when the set of renames has changed. */
   readonly onRenamed?: () => void
@@ -66,7 +66,7 @@ export interface Registry {
   readonly cycles: ItemCycles
   /** Changes of anchors and transfers as they come. */
   readonly feed: RegistryFeed
-  /** Must be called once the store can be read. */
+  /** Must be called once the strong keys can be read. */
   start(): void
   /** The strong group has ended: locks and transfers that this server holds are lost. */
   groupEnded(): void
@@ -85,7 +85,7 @@ export function createRegistry(options: RegistryOptions): Registry {
     throw new InvalidArgumentError(`leaseTtlMs: at least ${MIN_LEASE_TTL_MS}, got ${ttlMs}`)
   const leases = new LeasePool({ store, environment, logger, ttlMs })
   const locks = new Locks({ store, environment, leases, writes: options.writes, logger })
-  // The index must watch the store before the feed does, so that a listener can find a newly created anchor.
+  // The index must watch the strong keys before the feed does, so that a listener can find a newly created anchor.
   const places = new AnchorPlaces(store)
   const feed = new RegistryFeed({ store, logger })
   const containerFeed = new RegistryFeed({ store, logger }, CONTAINERS)

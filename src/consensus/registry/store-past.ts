@@ -3,12 +3,12 @@ import type { StateMachine } from '../kv/state-machine.js'
 import { ENTITY_TYPES, pathOfKey } from './entity-types.js'
 
 /**
- * A stretch of the store's log in which no acknowledged write was lost. A restore, a recovery, a move and a backend that may
+ * A stretch of the log of the strong keys in which no acknowledged write was lost. A restore, a recovery, a move and a backend that may
  * have gone back each begin a new one.
  */
 export interface StoreHistory {
   readonly id: string
-  /** Revisions below this one may have been issued for writes that the store no longer has. */
+  /** Revisions below this one may have been issued for writes that the strong keys no longer have. */
   readonly firstRevision: number
 }
 
@@ -30,7 +30,7 @@ export class StorePast {
     this.atStart = { historyId: history().id, entries: [...this.deletedInLog(), ...present] }
   }
 
-  /** Earlier versions of entities, by their paths. Any of them that the current store lacks has been deleted. */
+  /** Earlier versions of entities, by their paths. Any of them that the current strong keys lack has been deleted. */
   entries(): Map<string, KeyValue> {
     const { entries, historyId } = this.atStart
     const earlier = [...this.deletedInLog(), ...(historyId === this.history().id ? entries : [])]

@@ -46,13 +46,13 @@ export class StrongCounters {
   private readonly waiting = new Map<string, Call[]>()
   private count = 0
 
-  /** `offsetOf` gives what a counter has outside the store. It is part of every value that `add` returns, and is never stored. */
+  /** `offsetOf` gives what a counter has outside the strong keys. It is part of every value that `add` returns, and is never stored. */
   constructor(
     private readonly parts: StrongCountersParts,
     private readonly offsetOf: (key: string) => bigint,
   ) {}
 
-  /** What this server's copy of the store has of the counter, which may be behind. */
+  /** What this server's copy of the strong keys has of the counter, which may be behind. */
   peek(key: string): bigint {
     const found = this.parts.store.get(counterKey(key))
     return found ? BigInt(text(found.value)) : 0n

@@ -1,5 +1,5 @@
 /**
- * An entity that the store lacks may have been deleted, or may never have been in this mesh. A game's own table must drop
+ * An entity that the strong keys lack may have been deleted, or may never have been in this mesh. A game's own table must drop
  * the first and keep the second, so every deletion leaves a tombstone, which holds the entity's worlds.
  */
 

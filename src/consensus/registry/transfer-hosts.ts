@@ -33,7 +33,7 @@ export class TransferHosts {
     })
   }
 
-  /** Whether the transfer is cached, so that `of` need not read the store. */
+  /** Whether the transfer is cached, so that `of` need not read the strong keys. */
   knows(transfer: string): boolean {
     return this.known.has(transfer)
   }

@@ -15,14 +15,14 @@ import { text } from './values.js'
 
 /** The most claims and releases that one server may have in flight. */
 export const MAX_OWNERSHIP_CHANGES = 64
-/** How often shares are recomputed. A timer is needed because servers come and go without changing the store. */
+/** How often shares are recomputed. A timer is needed because servers come and go without changing the strong keys. */
 export const OWNERSHIP_INTERVAL_MS = 1_000
 /** Changes within this window are handled together. */
 const SETTLE_MS = 20
 const CHANGE_TIMEOUT_MS = 5_000
 /** The most unowned transfers scanned per turn of the event loop. */
 const MAX_SCANNED = 20_000
-/** The most of those that are read from the store for the first time, which takes a few milliseconds. */
+/** The most of those that are read from the strong keys for the first time, which takes a few milliseconds. */
 const MAX_READ = 256
 
 /** A transfer that this server, and no other, has to run. */
@@ -76,7 +76,7 @@ type Listener<Name extends keyof OwnershipEvents> = (event: OwnershipEvents[Name
  * excess. Servers that disagree about who is alive merely aim for different shares. A transfer that involves a
  * world's storage is distributed among that world's hosts.
  *
- * Ownership follows the store, not the result of a call. A claim with an unknown outcome may still take effect; when
+ * Ownership follows the strong keys, not the result of a call. A claim with an unknown outcome may still take effect; when
  * a key with this server's name and lease appears, the transfer belongs to this server.
  */
 export class TransferOwnership {
@@ -151,7 +151,7 @@ export class TransferOwnership {
     return this.mine
   }
 
-  /** The server that owns a transfer, as the store has it here; its lease may be about to end. */
+  /** The server that owns a transfer, as the strong keys have it here; its lease may be about to end. */
   ownerOf(transferId: string): string | undefined {
     const owner = this.options.store.get(ownerKey(transferId))
     return owner && text(owner.value)
@@ -176,7 +176,7 @@ export class TransferOwnership {
     }
   }
 
-  /** Reconciles the local state of one transfer with the store. */
+  /** Reconciles the local state of one transfer with the strong keys. */
   private observe(id: string): void {
     if (!this.running) return
     const owner = this.options.store.get(ownerKey(id))

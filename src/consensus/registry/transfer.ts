@@ -120,7 +120,7 @@ function transferFrom({ entity, content }: { entity: Entity; content: WireValue 
   })
 }
 
-/** Decodes a transfer from its store entry. @throws FrameError */
+/** Decodes a transfer from its entry in the strong keys. @throws FrameError */
 export function transferOf({ key, modRevision, value }: StoredEntity): Transfer {
   return transferFrom(decodeEntity(lastSegment(key), modRevision, value))
 }

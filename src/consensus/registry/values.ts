@@ -23,7 +23,7 @@ export function remove(key: string): Operation {
   return { kind: 'delete', key }
 }
 
-/** Holds if nobody has written the key since this server's copy of the store. */
+/** Holds if nobody has written the key since this server's copy of the strong keys. */
 export function unchanged(store: Pick<StrongKeys, 'get'>, key: string): Comparison {
   return { key, target: 'mod-revision', operator: '=', operand: store.get(key)?.modRevision ?? 0 }
 }

@@ -1,4 +1,4 @@
-/** What an operator can do about a restore that refuses. The library and the command say the same. */
+/** What an operator can do about a player's restore that refuses. The library and the command say the same. */
 
 interface Refusal {
   readonly replacesDamaged: boolean
@@ -10,7 +10,7 @@ interface Refusal {
   readonly consent: string
 }
 
-/** A pattern is offered first, so that consent does not become routine. A damaged save allows none, and none takes a restore back. */
+/** A pattern is offered first, so that consent does not become routine. A damaged save allows none, and none takes a player's restore back. */
 export function adviceOnConsent({
   consent,
   hasPattern,

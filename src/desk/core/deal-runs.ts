@@ -16,7 +16,7 @@ export interface SavePoint {
 
 /**
  * Each click is saved at once, and so has its own line. This sums a player's consecutive lines with the same partners, item by item.
- * A run ends at an earlier save, so that an operator sees what a restore to that save would meet. A sum has the time of its last line.
+ * A run ends at an earlier save, so that an operator sees what a player's restore to that save would meet. A sum has the time of its last line.
  */
 export function sumRuns<Line extends ServerDeal>(
   oldestFirst: readonly Line[],

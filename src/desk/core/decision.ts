@@ -1,5 +1,5 @@
 /**
- * Decides what a restore does with the consent that it has, and whether it needs more. An objection to one item only leaves that item
+ * Decides what a player's restore does with the consent that it has, and whether it needs more. An objection to one item only leaves that item
  * out. A risk that cannot be pinned on an item stops the whole restore until the owner accepts it.
  */
 import { excessOf, withheldWithExcess, withoutExcess } from './excess.js'
@@ -64,8 +64,8 @@ export function decide<Found extends Finding>(
   const isRisky = risks.length > 0 || mayBeMadeOfReturned || ofExcess !== undefined
   const doubt = withheld.find(({ cause }) => cause === 'doubt')
   const isInDoubt = doubt !== undefined
-  // A restore that changes nothing risks nothing, but it must not report success if only a doubt of the ledgers has kept it from acting.
-  // An excess alone does not refuse, or the repetition of a restore that has left one out would.
+  // A player's restore that changes nothing risks nothing, but it must not report success if only a doubt of the ledgers has kept it from acting.
+  // An excess alone does not refuse, or the repetition of a player's restore that has left one out would.
   const needsConsent = replacesDamaged ? isRisky || isInDoubt : made.length > 0 ? isRisky : isInDoubt
 
   const acceptedDoubts = proposal.changes

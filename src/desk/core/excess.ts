@@ -1,5 +1,5 @@
 /**
- * The *excess* of a restore is what would raise a kind above its amount in the earlier save, less what has been put away since. The
+ * The *excess* of a player's restore is what would raise a kind above its amount in the earlier save, less what has been put away since. The
  * player has got that many from storages or deals, and no line tells whether they were then lost, or were used up, placed or crafted.
  */
 import type { Finding, Objection } from './objections.js'

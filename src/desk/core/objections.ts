@@ -1,4 +1,4 @@
-/** Finds the changes of a restore that may double an item: somebody has it already, or its amount rests on a guess. */
+/** Finds the changes of a player's restore that may double an item: somebody has it already, or its amount rests on a guess. */
 import type { Proposal } from './proposal.js'
 import { mayOverlap, uniquesIn } from './unique-items.js'
 

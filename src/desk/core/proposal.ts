@@ -1,8 +1,8 @@
-/** The changes that a restore would make if nobody else had the player's items, and the ledgers left no doubt. */
+/** The changes that restoring a player would make if nobody else had that player's items, and the ledgers left no doubt. */
 import { type Count, restoration } from './restoration.js'
 import type { ItemFacts } from './unique-items.js'
 
-/** What a restore knows of items, by their keys. */
+/** What a player's restore knows of items, by their keys. */
 export interface ItemKnowledge {
   factsOf(item: string): ItemFacts
   differInContents(one: string, other: string): boolean
@@ -30,12 +30,12 @@ export interface Proposal extends Pick<Inventories, 'current' | 'earlier' | 'put
   readonly unpaid: readonly Count[]
   /** The items that stay as they are, because their amount or their text is not known. */
   readonly skipped: readonly string[]
-  /** Whether the restore concerns an item. Without a pattern it concerns all. */
+  /** Whether the player's restore concerns an item. Without a pattern it concerns all. */
   matches(item: string): boolean
   factsOf(item: string): ItemFacts
 }
 
-/** A restore with a `pattern` returns only the matching items, and takes nothing away. */
+/** A player's restore with a `pattern` returns only the matching items, and takes nothing away. */
 export function propose(
   inventories: Inventories,
   { differInContents, factsOf, hasText }: ItemKnowledge,

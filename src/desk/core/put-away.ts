@@ -1,6 +1,6 @@
 /**
  * Counts what a player has *put away* since the earlier save: into storages, without fetching it again, or into deals that stay. Those
- * items may be the very ones of that save, so a restore must not take them for lost. Net sums cannot tell that, because an item that was
+ * items may be the very ones of that save, so a player's restore must not take them for lost. Net sums cannot tell that, because an item that was
  * used up or picked up many times offsets them.
  */
 import { type Count, totalsOf } from './restoration.js'

@@ -1,4 +1,4 @@
-/** The arithmetic of a restore. Items are named by their keys after all renames. */
+/** The arithmetic of a player's restore. Items are named by their keys after all renames. */
 
 /** So many of an item. */
 export interface Count {
@@ -41,7 +41,7 @@ export function restoration({ current, earlier, states, taken }: Span): Restorat
   const result: Restoration = { changes: [], unpaid: states ? payWithOtherStates(goals, then, states) : [] }
   for (const item of [...new Set([...goals.keys(), ...now.keys()])].sort()) {
     const [held, goal] = [now.get(item) ?? 0n, goals.get(item) ?? 0n]
-    // A restore makes no debt of what was found or made since, and forgives none that is due.
+    // A player's restore makes no debt of what was found or made since, and forgives none that is due.
     const floor = least(0n, least(then.get(item) ?? 0n, held))
     if (goal < floor) result.unpaid.push({ item, amount: floor - goal })
     const amount = (goal < floor ? floor : goal) - held

@@ -20,7 +20,7 @@ export function revisionOf(
   return [hashOf(present), hashOf(earlierId), hashOf(listed.join('\n'))].join('-')
 }
 
-/** A revision also serves a restore to another earlier save, whose objections the owner has not seen anyway. */
+/** A revision also serves a player's restore to another earlier save, whose objections the owner has not seen anyway. */
 export function stillHolds(seen: string, now: string): boolean {
   const [present, earlier, objections] = String(seen).split('-')
   const current = now.split('-')

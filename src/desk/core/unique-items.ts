@@ -8,7 +8,7 @@ import { TextCache } from '../../base/util/text-cache.js'
 import { holdsItems, identityOf } from '../../saves/core/item-identity.js'
 import type { Count } from './restoration.js'
 
-/** What a restore needs to know of an item's text. */
+/** What a player's restore needs to know of an item's text. */
 export interface ItemFacts {
   /** Its id, after all renames. */
   readonly id: string

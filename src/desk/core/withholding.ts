@@ -1,4 +1,4 @@
-/** Decides which changes of a restore are left out, so that an objection to one item does not hold up the others. */
+/** Decides which changes of a player's restore are left out, so that an objection to one item does not hold up the others. */
 import type { Finding, Objection } from './objections.js'
 import type { Proposal } from './proposal.js'
 import type { Count } from './restoration.js'
@@ -15,7 +15,7 @@ const RETURNS_ONCE: Objection<never> = {
   findings: [],
 }
 
-/** Divides the changes into those that the restore makes and those that it leaves out. An `accepted` one is always made. */
+/** Divides the changes into those that the player's restore makes and those that it leaves out. An `accepted` one is always made. */
 export function divideChanges<Found extends Finding>(
   proposal: Proposal,
   objections: ReadonlyMap<string, Objection<Found>>,

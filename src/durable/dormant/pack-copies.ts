@@ -12,7 +12,7 @@ import { openStack } from './open-stack.js'
 import { APPEND_BYTES, packFileName, SYNC_BYTES } from './pack-file.js'
 import type { PackRecord } from './pack-records.js'
 
-/** Backups leave out files that end in `.tmp`, and earlier releases ignore these. */
+/** Backups leave out files that end in `.tmp`. */
 const SUFFIX = '.copy.tmp'
 
 /** What the check of a copied stack has found. */

@@ -131,7 +131,7 @@ export class DiskHealth {
     return this.isLow || this.isSlowerThanPeers
   }
 
-  /** Whether rights that this server fetched now might be locked here soon. */
+  /** Whether rights that this server fetched now might be out of reach here soon. */
   get shunsRights(): boolean {
     return this.shedsRights || this.isAside || (this.pending?.outpaced ?? 0) > 0
   }

@@ -50,7 +50,7 @@ export interface LedgerLine {
    * - 'durable': it succeeded, and was in this server's journal when the line was written.
    * - 'confirmed', 'compensated', 'kept', 'parked': the new state of a provisional withdrawal.
    * - 'refused': nothing happened; see `code`.
-   * - 'restored': a restore has created these items in the inventory of the player in `scopes`, or with the type 'withdraw' has
+   * - 'restored': a player's restore has created these items in the inventory of the player in `scopes`, or with the type 'withdraw' has
    *   removed them there. No storage has changed, and `storage` is empty.
    * - 'dealt': deals with `partners` have brought these items to the player in `scopes`, or with the type 'withdraw' have taken them
    *   away. `storage` is empty here too. Only a search with `deals` gives this outcome and the next.

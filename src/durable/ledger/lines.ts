@@ -13,7 +13,7 @@ import { type MovesRow, movesFromRows, movesToRows } from './summed-lines.js'
 export const FORMAT_VERSION = 3
 /** The first version whose lines have their scopes and marks. */
 export const SCOPED_VERSION = 2
-/** The first version with sums. Only a server that makes them writes it, so that the others can still go back to 0.6.0. */
+/** The first version with sums. Only a server that makes them writes it. */
 export const SUMMED_VERSION = 3
 /** Longest line; what is longer is damage. The largest item's definition fits, even if it cannot be compressed. */
 export const MAX_LINE_BYTES = 384 * 1024
@@ -22,8 +22,8 @@ const TYPES = new Set(['deposit', 'withdraw', 'settlement'])
 const OUTCOMES = new Set(['durable', 'confirmed', 'compensated', 'kept', 'parked', 'refused'])
 const REASONS = new Set(['crash', 'overload', 'disk', 'damage', 'journal', 'removed', 'off', 'restore'])
 /**
- * The records of restores and deals are written as refusals with these codes. An earlier version would skip a line of a new kind
- * without counting its position, and its keepers would not copy it. They also drop unknown fields, so a deal's partners follow its
+ * The records of players' restores and deals are written as refusals with these codes. A reader skips a line of an unknown
+ * kind without counting its position, and a keeper does not copy it. They also drop unknown fields, so a deal's partners follow its
  * one mark in `marks`. The number in a code is the version of that layout.
  */
 const RECORD_CODES = new Map<StoredLine['outcome'], string>([
@@ -257,7 +257,7 @@ function writeLine(writer: LineWriter, line: StoredLine): void {
   writer.field('code', recordCode ?? line.code)
   writer.field('undoes', line.undoes && { by: line.undoes.by, time_ms: line.undoes.timeMs })
   writer.field('scopes', line.scopes)
-  // A keeper of an earlier version copies all of `marks`, whereas it would drop a further field.
+  // A keeper copies all of `marks`, whereas it drops a field that it does not know.
   const behindMark = line.place ? [printPlace(line.place)] : line.partners
   writer.field('marks', behindMark ? [...line.marks!, ...behindMark] : line.marks)
   writer.field('moves', line.moves && movesToRows(line.moves))

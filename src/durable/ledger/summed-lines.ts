@@ -1,6 +1,6 @@
 /**
  * A sum is how the files hold the lines of a container's moves that differ only in time and amount. It lists both for each move, and
- * takes a position for each. Readers get the single lines back, so a time range, a page or a restore may end anywhere within it.
+ * takes a position for each. Readers get the single lines back, so a time range, a page or a player's restore may end anywhere within it.
  *
  * Unsaved moves get single lines after ten minutes, when their container has more than 1,024 of them, when
  * the node stops, or when a rollback selects them. So do all further moves while 131,072 are waiting.
@@ -22,7 +22,7 @@ const LINES_OF_RUN = 4_096
 export type MovesRow = [amount: string, ...pausesMs: number[]]
 
 /**
- * Whether a line is a plain move in the save of a world. Keepers copy the lines of players at once, and a restore needs each of
+ * Whether a line is a plain move in the save of a chunk. Keepers copy the lines of players at once, and a player's restore needs each of
  * them. The line of a large item needs the item's definition, which may be gone by the next save.
  */
 export function isSummable(entry: StoredEntry): boolean {

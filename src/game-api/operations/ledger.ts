@@ -27,7 +27,7 @@ const entryOutput = v.object({
   outcome: v.optional(
     described(
       v.string(),
-      'durable or refused, the new state of a provisional withdrawal in a settlement, or restored for what a restore has changed in an inventory.',
+      "durable or refused, the new state of a provisional withdrawal in a settlement, or restored for what a player's restore has changed in an inventory.",
     ),
   ),
   undoes: v.optional(
@@ -61,7 +61,7 @@ export const ledgerOperations = {
         v.array(v.object({ serverId: v.string(), state: v.string() })),
         'Lines of a server may be missing if its state is unreachable, silent, no-ledger or gone.',
       ),
-      next: v.optional(described(v.string(), 'As before, it returns the older entries.')),
+      next: v.optional(described(v.string(), 'Pass it as `before` to get the older entries.')),
     },
     async run({ item, ...search }, { node }) {
       const { entries, next, servers } = await node.ledger.search({

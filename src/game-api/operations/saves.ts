@@ -59,7 +59,7 @@ const reconciliationOutput = v.object({
   ),
 })
 
-/** The operations of save sessions, which follow a player or a world from server to server. */
+/** The operations of save sessions, which follow a player or a chunk from server to server. */
 export const saveOperations = {
   'saves.open': marking({
     summary:
@@ -350,7 +350,7 @@ export const saveOperations = {
       ),
       awaited: described(
         v.boolean(),
-        'Whether a backup or a departure is waiting for them, or one of them locks items.',
+        'Whether a backup or a departure is waiting for them, or one of them keeps items out of reach.',
       ),
     },
     async run({ holder, skipped = [] }, { node }) {

@@ -49,7 +49,7 @@ export class MeshEntities {
     })
   }
 
-  /** The last worlds of an entity that the store lacks. Undefined unless it is known to have been deleted in this mesh. */
+  /** The last worlds of an entity that the strong keys lack. Undefined unless it is known to have been deleted in this mesh. */
   deletedFrom(id: string, type = this.parts.type): readonly string[] | undefined {
     return this.parts.tombstones.find(type, String(id)) ?? this.earlierWorlds(id, type)
   }

@@ -36,7 +36,7 @@ export interface RegistryMirrorParts<Stored extends Entity>
   readonly onKept: (rows: readonly KeptRow[]) => void
 }
 
-/** What a table needs in order to equal a listing of the store. */
+/** What a table needs in order to equal a listing of the strong keys. */
 interface TableUpdate<Stored> {
   readonly removals: readonly string[]
   readonly outdated: readonly Stored[]
@@ -53,7 +53,7 @@ interface TableUpdate<Stored> {
  * Mirrors the entities of one type into a game's table: first the difference between the two, then each change in order. Missed
  * changes are covered by the next comparison.
  *
- * A row is removed only by a copy of the store that the table is not ahead of, and only on evidence that its entity was deleted or
+ * A row is removed only by a copy of the strong keys that the table is not ahead of, and only on evidence that its entity was deleted or
  * has left the chosen worlds. Its absence is no such evidence, since the mesh may be new or restored (invariant RAFT-24).
  */
 export class RegistryMirror<Stored extends Entity> {
@@ -72,7 +72,7 @@ export class RegistryMirror<Stored extends Entity> {
   private mirroredRevision = 0
   /** A crash does not take the copy back behind this revision. */
   private securedRevision = 0
-  /** The history of the store from which the table's known versions stem. Undefined until the table has had a listing. */
+  /** The history of the strong keys from which the table's known versions stem. Undefined until the table has had a listing. */
   private historyId: string | undefined
   /** The ids that the last comparison has kept. */
   private reported = new Set<string>()

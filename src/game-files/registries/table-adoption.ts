@@ -127,7 +127,7 @@ export class TableAdoption {
     return [...(await this.parts.existing.rows())].map((row) => ({ ...row }))
   }
 
-  /** Takes in the rows that are due. The store's copy must be current. @throws as a strong operation; run it again then */
+  /** Takes in the rows that are due. The copy of the strong keys must be current. @throws as a strong operation; run it again then */
   async run(rows: readonly TableRow[], entities: MeshEntities, signal: AbortSignal): Promise<void> {
     const released = new Map(this.released)
     if (rows.some((row) => anchorsOf(row).length > 0)) await this.awaitAnchors(signal)

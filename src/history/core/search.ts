@@ -24,7 +24,7 @@ export interface LedgerSearch extends LedgerFilter {
   readonly withSpans?: (typeof SPANS_ASKED)[number]
 }
 
-/** What a server of version 0.2 leaves out of its answer. It ignores `untilMs`, `before` and `groupBy` as well. */
+/** What an answer says besides its lines. */
 export interface LedgerDetails {
   /** The position of each line. */
   readonly positions: readonly number[]
@@ -50,7 +50,7 @@ export interface LedgerReply {
   readonly details?: LedgerDetails | undefined
 }
 
-/** The server cannot read its ledger. One before version 0.7.0 stays silent instead, and ignores this answer. */
+/** The server cannot read its ledger. */
 export interface FailedReply {
   readonly type: 'failed'
   readonly error: string

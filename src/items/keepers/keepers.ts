@@ -1,5 +1,5 @@
 /**
- * Rights can be borrowed only from a server that runs, so each absence locks some items. *Keepers* are servers that
+ * Rights can be borrowed only from a server that runs, so each absence puts some items out of reach. *Keepers* are servers that
  * stay up, and the others give them the rights that they do not use. These are ordinary grants, so servers that
  * disagree about a storage's keeper cost writes and never items. docs/internals/withdrawals.md describes the rules.
  */
@@ -304,7 +304,7 @@ export class Keepers {
     // In a mesh that does without keepers, every stop is like this.
     logger[areKnown() || isKeeper ? 'warn' : 'info'](
       { partition: name },
-      `this server stops with its rights, because ${cause}. Their items stay locked until it returns`,
+      `this server stops with its rights, because ${cause}. Their items stay out of reach until it returns`,
     )
   }
 

@@ -176,7 +176,7 @@ export class LedgerRecorder {
     return { [Symbol.dispose]: () => void this.operators.delete(scope) }
   }
 
-  /** Records what a restore has changed in an inventory. Its save is stored already. */
+  /** Records what a player's restore has changed in an inventory. Its save is stored already. */
   restored(changes: readonly Pick<LedgerLine, 'item' | 'amount'>[], who: Attribution): void {
     const group = ++this.lastGroup
     for (const { amount, item } of changes) {

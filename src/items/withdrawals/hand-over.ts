@@ -159,7 +159,7 @@ export class HandOver {
       return !this.wasCancelled && given.every((one) => this.options.isHeld(...one))
     logger.warn(
       { handedOver: this.counts.handedOver },
-      'the time for handing over is up, so items may stay locked until this server returns. Run `silo-mesh hand-over` before a long downtime',
+      'the time for handing over is up, so items may stay out of reach until this server returns. Run `silo-mesh hand-over` before a long downtime',
     )
     return false
   }

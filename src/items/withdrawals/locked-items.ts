@@ -49,7 +49,7 @@ export function obstacleTo(
 }
 
 /**
- * Attributes `amount` locked items to the holders of `rights`. Provisional withdrawals can make the rights exceed the
+ * Attributes `amount` items out of reach to the holders of `rights`. Provisional withdrawals can make the rights exceed the
  * quantity, so the holders that are out of reach are counted first, and the others only for what is left. The `unsaved` part
  * of the amount is no server's fault.
  */

@@ -16,5 +16,5 @@ export function lockedRightsRemedy(
   for (const [replica, held] of rights)
     if (held > 0 && [...writtenElsewhere].some((other) => isUpTo(replica, other))) locked += BigInt(held)
   if (locked === 0n) return undefined
-  return `${locked} are locked, because another copy of this server's data directory may still spend them. ${RECLAIM_REMEDY}`
+  return `${locked} are out of reach, because another copy of this server's data directory may still spend them. ${RECLAIM_REMEDY}`
 }

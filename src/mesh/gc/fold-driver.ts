@@ -54,12 +54,12 @@ export interface FoldDriverOptions extends LateGrantsOptions {
   /** Schedules a flush of the partition's writes. */
   readonly flush: (partition: Partition) => void
   readonly mayForget: MayForget
-  /** Says which retired servers this server must take over. */
+  /** Says which retired servers this server must reclaim. */
   readonly succession: Succession
 }
 
 const TICK_MS = 200
-/** Items stay locked while a large replica is taken over, so that work gets about a fifth of the thread. */
+/** Items stay out of reach while a large replica is reclaimed, so that work gets about a fifth of the thread. */
 const BUSY_TICK_MS = 15
 /** Cells that are rewritten, and dropped, in one turn: a millisecond or two. */
 const CELLS_PER_TURN = 1_000
@@ -87,7 +87,7 @@ interface Work {
  * ago. Its end is read from the timestamp in its successor's id.
  *
  * Replicas from before a restore of the whole mesh need no grace period, because the operator has confirmed that no
- * unknown server is left. Waiting would lock the items of the retired servers, whose heir must fold its own first.
+ * unknown server is left. Waiting would keep the items of the retired servers out of reach, since their heir must fold its own first.
  */
 export class FoldDriver {
   /** The progress in each partition, which goes with the partition. */
@@ -168,7 +168,7 @@ export class FoldDriver {
   private moveOn(partition: Partition, hasFormers: boolean, last: ReplicaId | undefined): void {
     const { flush, formerWrites, meshTime, probe } = this.options
     const { fold, rights } = this.workOf(partition)
-    // Takeovers begun by this server's former replicas are known only once all of their writes have arrived.
+    // Reclaims begun by this server's former replicas are known only once all of their writes have arrived.
     const mayReclaim = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
     this.retirementFolds.begin(partition, fold, mayReclaim)
     this.scanRetiredGrants(partition)
@@ -221,7 +221,7 @@ export class FoldDriver {
     return this.mayClaim(partition) && fold.formers().every(isComplete)
   }
 
-  /** Known servers that do not hold all of the fold, and of what it takes over. Stopped members get it at their return. */
+  /** Known servers that do not hold all of the fold, and of what it reclaims. Stopped members get it at their return. */
   private lacking(partition: Partition, fold: FoldWriter): string[] {
     const { name, ownReplica } = partition
     const needed = fold.formers().map(({ replica, known }) => ({ replica, number: known }))

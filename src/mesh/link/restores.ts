@@ -1,5 +1,5 @@
 /**
- * A restore of the whole mesh takes over the items of all other servers, so two restores of one mesh each hold all of
+ * A restore of the whole mesh reclaims the items of all other servers, so two restores of one mesh each hold all of
  * them, and a link between the two would add them up. A hello therefore names the restores that its server descends from,
  * newest first, as features.
  *

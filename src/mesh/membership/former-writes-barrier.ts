@@ -27,7 +27,7 @@ export interface FormerWritesOptions {
   hasLeft(server: string, replica: ReplicaId | undefined): boolean
   /**
    * Whether this server knows of every retirement that its peers have advertised. If not, another server may be
-   * taking over this server's earlier writes.
+   * reclaiming this server's earlier writes.
    */
   knowsRetirements(): boolean
   /** A member's standing report, if it is known to have stood during this run. */

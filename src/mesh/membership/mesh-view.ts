@@ -3,7 +3,7 @@
  *
  * Each server describes itself in a replicated member cell (presence.ts, members.ts), so membership is eventually
  * consistent, and `MeshView` combines it with the failure detector's verdicts. A server that is merely unreachable
- * stays a member. Only departure or retirement removes it, and the takeover of its state is agreed in the strong
+ * stays a member. Only departure or retirement removes it, and the reclaim of its state is agreed in the strong
  * keys (retirements.ts).
  *
  * A restarted server may have lost writes that its peers hold. It assigns no sequence numbers until it has heard
@@ -401,7 +401,7 @@ export class MeshView {
     return this.directory.get(server)?.replica === replica && !this.isObserver(server)
   }
 
-  /** Returns the current replicas of those servers that may take over rights in a partition, the lasting ones first. */
+  /** Returns the current replicas of those servers that may reclaim rights in a partition, the lasting ones first. */
   heirs(servers: Iterable<string>, partition: string): ReplicaId[] {
     const hosts = new Set(this.knownServers(partition))
     const heirs = [...servers].flatMap((server) => {

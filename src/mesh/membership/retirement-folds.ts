@@ -11,7 +11,7 @@ export interface DueFold {
   readonly last: ReplicaId
   /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
-  /** Whether this server holds all the writes that the fold takes over. */
+  /** Whether this server holds all the writes that the fold reclaims. */
   readonly isHeld: () => boolean
 }
 
@@ -87,7 +87,7 @@ export class RetirementFolds {
 
   /**
    * Whether this server is the heir of an earlier one of its name, and holds its writes. The fold of its former replicas then serves
-   * as the takeover too, since each would otherwise wait for the other.
+   * as the reclaim too, since each would otherwise wait for the other.
    */
   inheritsOwnPast(partition: Partition): boolean {
     return this.options.succession

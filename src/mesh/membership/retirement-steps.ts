@@ -26,7 +26,7 @@ import {
   restartReports,
 } from './retirement-records.js'
 
-/** With more successors than this, a takeover compares the key that changes with every retirement instead of theirs. */
+/** With more successors than this, a reclaim compares the key that changes with every retirement instead of theirs. */
 const MAX_COMPARED_SUCCESSORS = 4
 
 export class RetirementSteps {
@@ -51,7 +51,7 @@ export class RetirementSteps {
   reclaim(server: string, portions: readonly Portion[], passesStopped: boolean): StrongTransaction {
     const entry = this.records.open.get(server)!
     const reports = [...(this.records.reports.get(server)?.values() ?? [])]
-    // A successor that is fenced meanwhile could be taken over without anybody knowing of this job.
+    // A successor that is fenced meanwhile could be reclaimed without anybody knowing of this job.
     const successors = [...new Set(portions.map(({ successor }) => RETIREMENT_PREFIX + successor))]
     const isPrecise =
       reports.every(({ isMarked }) => isMarked) && successors.length <= MAX_COMPARED_SUCCESSORS

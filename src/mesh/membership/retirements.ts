@@ -67,7 +67,7 @@ export interface RetirementStatus {
    * writes.
    */
   readonly phase: 'fenced' | 'taken'
-  /** Members that have yet to report, the absent ones if there are any, or the servers that take it over. */
+  /** Members that have yet to report, the absent ones if there are any, or the servers that reclaim it. */
   readonly waitsFor: readonly string[]
   /** Why this server's last step in the retirement has failed. It tries again every few seconds. */
   readonly problem?: string
@@ -277,7 +277,7 @@ export class Retirements implements Succession {
     const transaction = this.steps.progress(server, { ...portion, ...news }, passesStopped)
     void this.writes.send(server, 'finish', transaction).then((isWritten) => {
       if (isWritten && !this.known.entries.has(server))
-        this.options.logger.info({ server }, 'a retired server has been taken over')
+        this.options.logger.info({ server }, 'a retired server has been reclaimed')
     })
   }
 
@@ -428,7 +428,7 @@ export class Retirements implements Succession {
         void this.writes
           .send(server, step.do, this.steps.reclaim(server, portions, passesStopped))
           .then((isWritten) => {
-            if (isWritten) logger.info({ server, portions }, 'the takeover of a retired server has begun')
+            if (isWritten) logger.info({ server, portions }, 'the reclaim of a retired server has begun')
           })
         return
       }
@@ -442,7 +442,7 @@ export class Retirements implements Succession {
     }
   }
 
-  /** Every report comes after this step, so the takeover cannot miss a claim that some member held at its report. */
+  /** Every report comes after this step, so the reclaim cannot miss a claim that some member held at its report. */
   private appointsClaimant(server: string, entry: Retirement): boolean {
     const { byName } = this.options.partitions
     const appointed = withClaimants(entry, byName.keys(), (name) => claimantOf(byName.get(name)!, entry.last))

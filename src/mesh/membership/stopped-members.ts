@@ -36,7 +36,7 @@ export class StoppedMembers {
 
   /**
    * The member's report in this server's copy of the strong keys. A caller that relies on it for safety must compare
-   * the store in its write, or use `confirmedReportOf`.
+   * the strong keys in its write, or use `confirmedReportOf`.
    */
   reportOf(member: string): Holding | undefined {
     const { directory, partitions, records } = this.options

@@ -125,7 +125,7 @@ export class WorldHosts {
     this.options.environment.scheduler.soon(() => void this.work())
   }
 
-  /** Resolves when this server's entries are in the store, or when the attempt to write them has failed. */
+  /** Resolves when this server's entries are in the strong keys, or when the attempt to write them has failed. */
   whenEntered(): Promise<void> {
     if (!this.isAtWork) return Promise.resolve()
     return new Promise((resolve) => this.waiters.push(resolve))
@@ -197,7 +197,7 @@ export class WorldHosts {
     this.changed()
   }
 
-  /** Updates the store to match the local state. */
+  /** Updates the strong keys to match the local state. */
   private async work(): Promise<void> {
     let restMs: number | undefined
     try {

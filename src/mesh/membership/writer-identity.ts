@@ -215,7 +215,7 @@ export class WriterIdentity {
   }
 
   /**
-   * Whether another server has taken this replica over. Replay has then dropped its cells, so its sequence numbers
+   * Whether another server has reclaimed this replica. Replay has then dropped its cells, so its sequence numbers
    * would restart at 1 (I2).
    */
   private isReleased(): boolean {
@@ -233,7 +233,7 @@ export class WriterIdentity {
     const { replica } = durableState.incarnation
     logger.error(
       { replica },
-      `this data directory is a copy, so the server continues as a new incarnation and the items of its original are locked. ${startedAsCopyRemedy(serverOfReplica(replica))}`,
+      `this data directory is a copy, so the server continues as a new incarnation and the items of its original are out of reach. ${startedAsCopyRemedy(serverOfReplica(replica))}`,
     )
     this.change(replica)
   }

@@ -28,7 +28,7 @@ export interface AdminAccess
   requireWorldsLoaded(only?: string): void
   /** The rest of a stop that a hung disk has cut short. */
   delayedStop(): Promise<unknown> | undefined
-  /** The former replicas whose rights are locked because this server's first load was interrupted. */
+  /** The former replicas whose rights are out of reach because this server's first load was interrupted. */
   strandedReplicas(): string[]
   /** Whether the server has left for good or is retired. `members` gives the same status to one that has only stopped. */
   hasDeparted(server: string): boolean

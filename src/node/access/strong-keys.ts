@@ -3,7 +3,7 @@ import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
 import type { NodeCore } from '../node-core.js'
 
-/** The replicated key-value store, for what counts in it. */
+/** The strong keys, for the counters that live in them. */
 export interface StrongKeysAccess extends Pick<NodeCore, 'environment'> {
   readonly store: NodeCore['registry']['parts']['store']
   readonly logger: Logger

@@ -28,7 +28,7 @@ export class Members {
 
   /**
    * Declares that every other process with this server's name is gone for good. Such a process ran on another copy
-   * of the data directory, and `status().writtenElsewhere` lists its replicas. This server then takes over that
+   * of the data directory, and `status().writtenElsewhere` lists its replicas. This server then reclaims that
    * process's writes and remaining rights, and the call resolves once that is durable. If the other process does
    * come back, both may spend the same items. It also frees the former rights of a server whose first load was interrupted,
    * and whose mesh is gone. That lasts only if the server runs without `peers`.
@@ -46,8 +46,8 @@ export class Members {
   }
 
   /**
-   * Retires servers that are gone for good. The remaining servers take over what they have received from them,
-   * including rights and open withdrawals. The call resolves once the retired servers are fenced. The takeover then
+   * Retires servers that are gone for good. The remaining servers reclaim what they have received from them,
+   * including rights and open withdrawals. The call resolves once the retired servers are fenced. The reclaim then
    * completes in the background, after every remaining member has reported what it holds of them;
    * `status().retiring` lists the members that have yet to report.
    *

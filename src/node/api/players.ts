@@ -44,7 +44,7 @@ const OPERATOR = 'operator'
 export interface RestorePlanOptions {
   /** The id of an earlier save, or a time in milliseconds since the Unix epoch, which chooses the last one until then. */
   readonly to: string | number
-  /** The same as for `serveAdmin`. A plan needs its `store`, and a restore also its `open`. */
+  /** The same as for `serveAdmin`. A plan needs its `store`, and restoring a player also its `open`. */
   readonly saves: LentSaves
   /** Returns only the items that match this pattern, as that of `node.holders()`, and takes nothing away. */
   readonly pattern?: string | undefined
@@ -65,9 +65,9 @@ export interface RestorePlanOptions {
 
 /** Options of `node.players.restore()`. */
 export interface RestoreOptions extends RestorePlanOptions {
-  /** The `revision` of a plan that the owner has seen. The restore is refused if the player has been saved since, or other items need consent. */
+  /** The `revision` of a plan that the owner has seen. Restoring is refused if the player has been saved since, or other items need consent. */
   readonly revision?: string | undefined
-  /** Who the ledger names for the restore. The default is 'operator'. */
+  /** Who the ledger names for the player's restore. The default is 'operator'. */
   readonly by?: string | undefined
 }
 
@@ -121,7 +121,7 @@ export class Players {
    * Gives a player the items of an earlier save, together with every move through a storage since. The difference is applied as
    * corrections, so what does not fit becomes a debt. The rest of the state stays, and a repetition changes nothing.
    * @throws ConflictError if the plan needs consent, or the player has played meanwhile; as `planRestore`, `Saves.open` and
-   * `SaveSession.close`. Only after a failure of `close` may the restore still be stored.
+   * `SaveSession.close`. Only after a failure of `close` may the player's restore still be stored.
    */
   async restore(id: string, options: RestoreOptions): Promise<RestoreResult> {
     requireKnownOptions('players.restore', options, {

@@ -50,7 +50,7 @@ export interface MoveHomeOptions {
 }
 
 /**
- * `node.home`: the store (the Raft group or a backend) that holds the mesh's anchors, transfers, renames and locks.
+ * `node.home`: the place (the Raft group or a backend) that holds the mesh's anchors, transfers, renames and locks.
  */
 export class StrongHome {
   readonly #core: NodeCore

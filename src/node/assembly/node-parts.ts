@@ -24,7 +24,7 @@ export interface NodeParts {
   readonly knowsRenames: () => boolean
   /** The present limits of a storage. */
   readonly capacityOf: (place: StoragePlace) => StorageCapacity | undefined
-  /** Says which retired servers this server must take over. */
+  /** Says which retired servers this server must reclaim. */
   readonly succession: Succession
   readonly disk: DiskWatch
   /** Undefined if the node keeps no ledger. */

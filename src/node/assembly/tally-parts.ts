@@ -28,7 +28,7 @@ export function tallyParts(
   }
 }
 
-/** These are the writes for which an heir waits too, before it takes over the lost server's rights. */
+/** These are the writes for which an heir waits too, before it reclaims the lost server's rights. */
 function holdsLastWrites(core: NodeCore, partition: Partition, server: string): boolean {
   const { config, durableState, readiness, retirements, view } = core
   const { gone, shared } = durableState.partitions

@@ -209,7 +209,7 @@ export interface MeshNodeOptions {
   /**
    * Makes attached containers cheaper for the game's thread and the ledger. A transfer moves a second's share of its rate at
    * once, and a container that can wait is looked at once a second. The ledger gets one sum for each container and item when
-   * the world's save is stored, and does not list those moves until then. Default true.
+   * the chunk's save is stored, and does not list those moves until then. Default true.
    */
   readonly batchContainers?: boolean
   /**

@@ -88,7 +88,7 @@ function adviseKeepers({ servers }: HealthFacts): Advice | undefined {
   const cause = holders.every(({ status }) => status === 'left') ? 'stop' : 'absence'
   return {
     topic: 'keepers',
-    message: `the ${cause} of ${names(holders)} has locked ${items} items`,
+    message: `the ${cause} of ${names(holders)} has put ${items} items out of reach`,
     remedy,
   }
 }

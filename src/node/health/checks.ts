@@ -58,7 +58,7 @@ const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   (server.isDisposable ? comingRetirement(server.serverId) : undefined) ??
   `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
-/** The remedies for the absent servers for whose reports a takeover of rights waits. */
+/** The remedies for the absent servers for whose reports a reclaim of rights waits. */
 function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): string[] {
   const remedies = absent.slice(0, MAX_REMEDIES).map((server) => bringBack(facts, server))
   const hasStoppedMember = absent.some(
@@ -301,7 +301,7 @@ export const CHECKS = {
     }
     for (const [serverId, items] of locked) {
       const retiring = status.retiring.find((each) => each.serverId === serverId)
-      const message = `${items} items are locked, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
+      const message = `${items} items are out of reach, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
       const isHeirWaiting = retiring?.waitsFor.length === 1 && retiring.waitsFor[0] === status.serverId
       const remedy = isHeirWaiting
         ? `They are passing to ${status.serverId}. If that server has just been restored, or has returned with only its keys, this takes formerGraceMs, by default an hour.`
@@ -317,7 +317,7 @@ export const CHECKS = {
     }
     if (status.writtenElsewhere.length > 0)
       yield warning(
-        'this data directory is a copy, and the items of the original are locked',
+        'this data directory is a copy, and the items of the original are out of reach',
         'If the original is gone for good, run `silo-mesh reclaim`.',
       )
   },

@@ -100,11 +100,11 @@ const OF_UPGRADE = {
     'Upgrade each such server of 0.10.0, and its Java client. A client of your own that claims its saves passes `withholdUnsaved` to the game API.',
   ],
   defaultsOf09: [
-    'the defaults of 0.9, so unsaved insertions can be doubled there, and its restores give back what deals gave away',
+    'the defaults of 0.9, so unsaved insertions can be doubled there, and restoring a player there gives back what deals gave away',
     withDefaults,
   ],
   defaultsOf010: [
-    'the defaults of 0.10, so its restores give back what players have used up, and a sick disk there loses play',
+    'the defaults of 0.10, so restoring a player there gives back what was used up, and a sick disk there loses play',
     withDefaults,
   ],
   defaults: [

@@ -53,7 +53,7 @@ export async function requireMayLeave(core: LeavingParts): Promise<void> {
   if (![...links.links.keys()].some((server) => view.mayInherit(server)))
     throw new DepartureRefusedError(
       'no-peer',
-      'no other server is linked to take over its rights and writes, observers and disposable ones aside. Stop it instead, or leave when one is linked',
+      'no other server is linked to inherit its rights and writes, observers and disposable ones aside. Stop it instead, or leave when one is linked',
     )
   // Without a strong group, the departure is recorded only in the server's member cell. A server that is ready may
   // still be about to join a group, which the barrier waits for. A link that is new has yet to tell of the group.

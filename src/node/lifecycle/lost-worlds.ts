@@ -1,5 +1,5 @@
 /**
- * A retirement takes over only what the remaining servers hold, so a world goes with its last host. If that server returns, its former
+ * After a retirement, the remaining servers reclaim only what they hold, so a world goes with its last host. If that server returns, its former
  * journal still has the world. This writes those items into a file for `silo-mesh storage import`. Nothing is imported by itself,
  * because the operator may have replaced the items meanwhile (invariant F15).
  */

@@ -80,14 +80,14 @@ export interface ShutDownOptions {
 
 /** What `MeshNode.stop()` resolves with. */
 export interface StopReport {
-  /** The players and worlds whose last save is not stored. They lose what has happened since their previous one. */
+  /** The players and chunks whose last save is not stored. They lose what has happened since their previous one. */
   readonly unsaved: readonly CheckpointScope[]
   /**
-   * On a disposable server, set if it could not undo all unsaved moves: the players and worlds whose saves the next load corrects.
+   * On a disposable server, set if it could not undo all unsaved moves: the players and chunks whose saves the next load corrects.
    * Those moves are in a write that may still land, or their items have gone elsewhere.
    */
   readonly notUndone?: readonly CheckpointScope[]
-  /** Whether the server has kept rights because no keeper could take them, which locks their items until it returns. */
+  /** Whether the server has kept rights because no keeper could take them, which keeps their items out of reach until it returns. */
   readonly keptRights: boolean
   /** With `depart`, why the server has stopped without leaving, and the remedy. Undefined if it has left. */
   readonly notLeft: string | undefined

@@ -44,7 +44,7 @@ export interface Findings {
   readonly doubts: readonly Doubt[]
   /** The rollbacks outside this draft that account for some of the selected operations. */
   readonly earlier: readonly { readonly id: string; readonly progress: Progress }[]
-  /** The restores that have already set back what the draft would otherwise change. */
+  /** The players' restores that have already set back what the draft would otherwise change. */
   readonly restores: readonly Restore[]
 }
 

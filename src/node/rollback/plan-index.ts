@@ -23,7 +23,7 @@ export class PlanIndex {
   private readonly expired: string[] = []
   private revision: number
 
-  /** The caller has passed a barrier of the store. */
+  /** The caller has passed a barrier of the strong keys. */
   constructor(
     private readonly store: StrongKeys,
     nowMs: number,

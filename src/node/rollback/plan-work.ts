@@ -35,7 +35,7 @@ export class PlanWork {
   readonly worlds: readonly string[]
   /** Set if the draft's other plans cover all that this partial one has left out. */
   isSupplemented = false
-  /** The restores since the plan that have done the work of some of its rows. */
+  /** The players' restores since the plan that have done the work of some of its rows. */
   readonly restoresMet = new Set<Restore>()
   private readonly restores = new Restores()
   private history: ItemHistory
@@ -248,7 +248,7 @@ export class PlanWork {
     })
   }
 
-  /** Follows the renames and restores since the plan. */
+  /** Follows the renames and players' restores since the plan. */
   private asOfNow(records: PlanRecords, planned: Step): Step {
     const { history, isUndone, plan } = this
     const key = history.throughEnded(planned.item, plan.namesAsOfMs ?? 0, history.asOfMs)

@@ -26,7 +26,7 @@ export async function readLedgers(
 ): Promise<{ covers: Cover[]; doubts: Doubt[] }> {
   const readings = await readingsOf(core, selection, limit)
   const answering: LedgerReading[] = []
-  // A restore on one server has reversed the operations of all of them.
+  // A player's restore on one server has reversed the operations of all of them.
   await forEach(readings, limit, async (reading) => {
     const lines = await reading.restoreLines()
     if (!lines) return
@@ -44,7 +44,7 @@ export async function readLedgers(
   return { covers, doubts: doubts.sort((left, right) => left.serverId.localeCompare(right.serverId)) }
 }
 
-/** The restores in the ledgers of the servers that answer. @throws as `readLedgers` */
+/** The players' restores in the ledgers of the servers that answer. @throws as `readLedgers` */
 export async function readRestores(core: RollbackAccess, sinceMs: number, limit: Limit): Promise<Restore[]> {
   const found: LedgerLine[][] = []
   await forEach(await readingsOf(core, { by: RESTORE_BY, sinceMs }, limit), limit, async (reading) => {

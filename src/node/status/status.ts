@@ -91,7 +91,7 @@ export interface NodeStatus {
   /** The retirements in progress, each with the servers that it is waiting for. */
   readonly retiring: readonly RetirementStatus[]
   /**
-   * Replicas of this server that a process on another copy of its data directory may still write. Their rights stay locked
+   * Replicas of this server that a process on another copy of its data directory may still write. Their rights stay out of reach
    * until `node.members.takeOver()` says that this process is gone for good.
    */
   readonly writtenElsewhere: readonly ReplicaId[]

@@ -180,8 +180,7 @@ export class HostedWorlds {
       (server) => force || others().includes(server),
       force || !partition.sleepers.cells.isEmpty ? undefined : leftMs,
     )
-    if (!force && !isGiven)
-      throw new ConflictError('other hosts have not taken over all rights of this server')
+    if (!force && !isGiven) throw new ConflictError('other hosts have not received all rights of this server')
     partition.takes = 'nothing'
   }
 

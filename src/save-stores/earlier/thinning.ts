@@ -19,7 +19,7 @@ export interface ThinnedCopy {
   readonly timeMs: number
   /** The same for copies of equal states. Undefined if it is not known. */
   readonly fingerprint: string | undefined
-  /** Whether a game or a restore has asked for it. */
+  /** Whether a game or a player's restore has asked for it. */
   readonly hasReason: boolean
 }
 
@@ -70,7 +70,7 @@ function leastNeeded(oldestFirst: readonly Placed[], spared: string): number {
 
 /**
  * Ranks a copy, and the lowest rank is removed first. The oldest outranks those in between, since it decides how far
- * back a restore can go.
+ * back a player's restore can go.
  */
 function needFor({ fingerprint, isExpired }: Placed, older?: Placed, newer?: Placed): number {
   if (!newer) return 4

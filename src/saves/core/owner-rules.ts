@@ -1,7 +1,7 @@
 /**
  * Decides how the *owner* of a save, the server that wrote it, answers a request to reconcile it.
  *
- * The save's *mark* is a position in the owner's undo log for one *scope*, a player or world. The owner undoes the
+ * The save's *mark* is a position in the owner's undo log for one *scope*, a player or chunk. The owner undoes the
  * moves after the mark, and then *finalises* it: nothing more is undone, so every later request gets the same corrections.
  */
 

@@ -6,7 +6,7 @@ export interface SaveCorrection {
   readonly item: string
   /** The item's canonical text. It differs from `item` only for a large item, whose key contains a hash. */
   readonly text: string
-  /** The `by` of the operations, which tells a world which of its containers is meant. */
+  /** The `by` of the operations, which tells a chunk which of its containers is meant. */
   readonly by: string | undefined
   /** The id of the storage on the other side of the operations. */
   readonly storage: string

@@ -10,10 +10,10 @@ import { InvalidArgumentError, SaveDamagedError, SaveTooNewError } from '../../b
 import { type Openings, parseOpenings, withClaim } from './openings.js'
 import { parseSaveMark, type SaveMark } from './save-mark.js'
 
-/** Versions that know nothing of take-over drop unknown fields, so a save that carries marks has a format that they refuse. */
+/** A reader drops the fields that it does not know, so a save that carries marks has a format version of its own. */
 const PLAIN_VERSION = 1
 const CARRYING_VERSION = 2
-/** Likewise, 0.8.0 would ignore the version of the game. A save of this format may carry marks too. */
+/** So has a save with the version of the game. A save of this format may carry marks too. */
 const WITH_GAME_VERSION = 3
 const DAMAGED_VERSION = 0
 /** The most marks, each of another absent server, that a save carries. Beyond that it is not taken over again. */
@@ -65,13 +65,16 @@ export interface SaveEnvelope<State> {
   readonly carried?: readonly string[]
   /** In a player's save, the `identityComponent` of the session that wrote it. A restore goes by it. */
   readonly identityComponent?: string
-  /** In a player's save, the number of the session in `openedBy` from which on all deals went to a ledger. Version 0.8.0 drops it. */
+  /**
+   * In a player's save, the number of the session in `openedBy` from which on all deals went to a ledger. A save that 0.8.0
+   * has written lacks it.
+   */
   readonly dealsSince?: number
   /** In a player's save, the replicas that have lately opened it. It tells a restore whose ledgers it needs. */
   readonly openedBy?: string
 }
 
-/** The fields that an operator's restore of a player needs. Version 0.6.0 ignores and drops them. */
+/** The fields that an operator's restore of a player needs. A save that 0.6.0 has written lacks them. */
 export type SupportFacts = Pick<SaveEnvelope<unknown>, 'dealsSince' | 'identityComponent' | 'openedBy'>
 
 export interface TakeOverFacts {

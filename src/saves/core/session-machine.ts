@@ -2,7 +2,7 @@
  * The life of a save session, and the snapshot that its next save stores.
  *
  * A save and the storages have no common transaction. A session therefore admits moves only while the stored save has
- * one of its *marks*, which are positions in the undo log. It keeps its *scope*, the player or world, locked until none
+ * one of its *marks*, which are positions in the undo log. It keeps its *scope*, the player or chunk, locked until none
  * of its writes can take effect. `SessionState` follows those steps. A session in the node's process also takes the
  * snapshots, and `Session` adds the two cases in which one is taken before its save has its turn: a logout, because the
  * game then discards the state, and a *hold*, the pause in which a backup *pins* the snapshots of all sessions at one

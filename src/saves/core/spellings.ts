@@ -1,4 +1,4 @@
-/** The rule for the first save of an id that has several Unicode spellings. The mesh takes all of them for one player or world. */
+/** The rule for the first save of an id that has several Unicode spellings. The mesh takes all of them for one player or chunk. */
 
 import { InvalidArgumentError } from '../../base/model/errors.js'
 

@@ -5,7 +5,7 @@
  *
  * 1. A mesh and its saves must be on the same side of every restore.
  * 2. A server whose store has proved to differ from that of a server that started earlier admits nobody.
- * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its worlds. The first login chooses it in
+ * 3. With `onlyMeshStore`, a mesh has one store for its players and one for its chunks. The first login chooses it in
  *   the strong keys, and then writes the mesh's name into it. A store that has a name and is not chosen therefore
  *   belongs to another mesh, even if that has the same name, as a staging network or a mesh before its wipe may.
  * 4. An operator's choice stands whatever name the store has, but only for the store with its *seal*, a token that the
@@ -51,7 +51,7 @@ export interface LocalFacts extends StoreMemory {
   /** Whether the server has never been part of its mesh before this start. */
   readonly isNew: boolean
   readonly choice: StoreChoice | undefined
-  /** The choice for the other kind of saves, since players and worlds may share a store. */
+  /** The choice for the other kind of saves, since players and chunks may share a store. */
   readonly otherChoice?: StoreChoice | undefined
   /** The store in which this process has found the name of a mesh, and the seal with which it did. */
   readonly claimed: StoreChoice | undefined

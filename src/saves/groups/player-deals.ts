@@ -46,7 +46,7 @@ export class PlayerDeals {
     private readonly player: DealingPlayer,
   ) {}
 
-  /** Begins to count a deal. `scopes` are the players and worlds of all its sessions. */
+  /** Begins to count a deal. `scopes` are the players and chunks of all its sessions. */
   begin(scopes: readonly string[]): void {
     this.recount()
     const others = scopes.slice(0, MAX_PARTNERS + 1).filter((scope) => scope !== this.player.key)

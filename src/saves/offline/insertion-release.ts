@@ -88,7 +88,7 @@ export class InsertionRelease implements InsertionSaves {
   }
 
   /**
-   * The unsaved insertions that stay locked because their saves cannot be loaded. A save that is in use is left out, since its
+   * The unsaved insertions that stay out of reach because their saves cannot be loaded. A save that is in use is left out, since its
    * session reconciles it.
    */
   get locked(): LockedInsertion[] {

@@ -4,7 +4,7 @@ import type { CheckedSaveOptions, SaveStore, SessionOptions } from '../save-opti
 
 /** The most ended sessions whose stores are kept. Beyond that, the oldest save waits for its next load. */
 const MAX_ENDED = 16_384
-/** The most stores of players, and of worlds, that are searched for a save. Beyond that, the one with the oldest login goes. */
+/** The most stores of players, and of chunks, that are searched for a save. Beyond that, the one with the oldest login goes. */
 const MAX_SHELVES = 16
 
 /** The place of one save in a store that has many. */

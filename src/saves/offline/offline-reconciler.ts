@@ -247,7 +247,7 @@ export class OfflineReconciler {
 }
 
 /**
- * Goes on to the next way of opening a save if the first fails, as when a game describes its players but not its worlds, or one
+ * Goes on to the next way of opening a save if the first fails, as when a game describes its players but not its chunks, or one
  * table is away. If both fail, an error that is worth a retry goes before one that only says that the save is not there.
  */
 function orElse(first: OpenOffline, next: OpenOffline): OpenOffline {

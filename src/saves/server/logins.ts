@@ -31,7 +31,7 @@ const POLL_MS = 10
 const MAJORITY_POLL_MS = 50
 
 /**
- * Admits the logins of players and worlds, one at a time for each save, and remembers what they have shown of the game.
+ * Admits the logins of players and chunks, one at a time for each save, and remembers what they have shown of the game.
  * `../session/session-login.ts` loads the save, and `../saves.ts` explains the terms.
  */
 export class Logins {

@@ -45,7 +45,7 @@ export class SaveStatus {
     }
   }
 
-  /** How many players and worlds are being played, here or through the game API. */
+  /** How many players and chunks are being played, here or through the game API. */
   openSessions(): Record<'player' | 'world', number> {
     const embedded = [...this.sessions.all.values()].flatMap(({ isOpen, key }) => (isOpen ? [key] : []))
     const keys = [...embedded, ...this.openRemotely()]

@@ -20,7 +20,7 @@ export class RefusedState {
   }
 
   /**
-   * Classifies a failed save. `hasUnsavedInsertions` says that the session's unsaved insertions lock items for others. The
+   * Classifies a failed save. `hasUnsavedInsertions` says that the session's unsaved insertions keep items out of others' reach. The
    * database's rejections of the content then count as faults of the state too.
    */
   judge(

@@ -53,7 +53,7 @@ export interface WritingSession {
   readonly failures: {
     /** An attempt to write the last save has failed. */
     fellBehind(problem: string): void
-    /** Whether the last save must not be retried after this error, because its unsaved insertions would stay locked for ever. */
+    /** Whether the last save must not be retried after this error, because its unsaved insertions would stay out of reach for ever. */
     shouldAbandonLastSave(error: unknown): boolean
   }
   /** Another session has replaced the save. Returns the error with which the write fails. */

@@ -7,7 +7,7 @@ import { hasOutcome } from '../partition/provisional.js'
 import type { ReplicaState } from '../partition/replica-state.js'
 
 /**
- * Finds a later replica of the same server that has begun to take over `last` or its predecessors, by a claim, a fold or
+ * Finds a later replica of the same server that has begun to reclaim `last` or its predecessors, by a claim, a fold or
  * the settlement of a withdrawal. It wakes no storage, and guesses that a damaged one has a claim.
  */
 export function claimantOf(partition: Partition, last: ReplicaId): ReplicaId | undefined {

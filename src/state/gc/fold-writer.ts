@@ -43,7 +43,7 @@ interface Pass {
  * servers. It is pure and has no clock.
  *
  * `begin` writes the fold cell. `step` then rewrites, a bounded number per call, every cell that has something to
- * take over, and redirects this replica's grants whose receivers others have folded. A server that holds this
+ * reclaim, and redirects this replica's grants whose receivers others have folded. A server that holds this
  * replica's writes up to `doneAt` no longer needs the folded replicas' cells. Once all members hold them, `release`
  * lets every server drop those cells.
  *
@@ -69,16 +69,16 @@ export class FoldWriter {
   }
 
   /**
-   * Begins to fold `last` and all earlier replicas of its server, and continues any takeovers that they had begun.
+   * Begins to fold `last` and all earlier replicas of its server, and continues any reclaims that they had begun.
    * The caller must have checked that no server holds more of their writes than this one. `isHeir` means that the
-   * mesh has appointed this server to take them over.
+   * mesh has appointed this server to reclaim them.
    */
   begin(last: ReplicaId, isHeir = false): void {
     const { folds, ownReplica, own, writtenElsewhere } = this.partition
     // A fold covers all earlier replicas, so it must not begin while another process may write as one of them
     // (invariant I6).
     for (const replica of writtenElsewhere) if (isUpTo(replica, last)) return
-    // Folding this server's own past would also cover replicas that another server is already taking over.
+    // Folding this server's own past would also cover replicas that another server is already reclaiming.
     const server = serverOfReplica(last)
     if (!isHeir && server === serverOfReplica(ownReplica.replica) && folds.isBeingTaken(server)) return
     if (this.hasBegun(last)) return
@@ -87,7 +87,7 @@ export class FoldWriter {
     for (const inherited of this.begunBy(last)) this.begin(inherited)
   }
 
-  /** The other servers that `last` and the earlier replicas of its server had begun to take over. */
+  /** The other servers that `last` and the earlier replicas of its server had begun to reclaim. */
   private begunBy(last: ReplicaId): ReplicaId[] {
     const { folds, ownReplica } = this.partition
     return this.partition
@@ -127,7 +127,7 @@ export class FoldWriter {
     )
   }
 
-  /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not taken over. */
+  /** Moves on by about `limit` cells. `nowMs` is wall time: shared state that has expired is not reclaimed. */
   step(limit: number, nowMs: number): void {
     const { folds, foldWork, ownReplica } = this.partition
     if (folds.isEmpty) return
@@ -153,7 +153,7 @@ export class FoldWriter {
     const open = this.partition.ownReplica.folds.filter((fold) => !this.done.has(fold))
     if (open.length === 0 && !this.isScanDue) return undefined
     this.isScanDue = false
-    // A crash may have come between the cell of a fold and those of the takeovers that it continues.
+    // A crash may have come between the cell of a fold and those of the reclaims that it continues.
     for (const { last } of open) for (const inherited of this.begunBy(last)) this.begin(inherited)
     return { rows: this.rows(open), finishing: new Set(open) }
   }
@@ -174,7 +174,7 @@ export class FoldWriter {
     return folds.findLast(({ last }) => isOfServer(last, replica))?.last
   }
 
-  /** Returns the last replica of each retired server that this one is taking over. */
+  /** Returns the last replica of each retired server that this one is reclaiming. */
   others(): ReplicaId[] {
     const { folds, ownReplica } = this.partition
     const isOther = (last: ReplicaId) => !isOfServer(last, ownReplica.replica) || folds.gone.isFenced(last)
@@ -277,7 +277,7 @@ export class FoldWriter {
   }
 
   /**
-   * Takes over an operation cell, and returns whether something was left to do. A replica has one cell for each id, so
+   * Reclaims an operation cell, and returns whether something was left to do. A replica has one cell for each id, so
    * where several meet, a duplicate among them must be reported before all but one are lost.
    */
   private takeOperation(stored: StoredOperation): boolean {

@@ -26,7 +26,7 @@ interface Claim {
 
 /**
  * Returns this server's known former replicas, except those that another process may still write or another server
- * is taking over.
+ * is reclaiming.
  */
 export function formerReplicas(partition: Partition): ReplicaState[] {
   const { folds, ownReplica, writtenElsewhere } = partition

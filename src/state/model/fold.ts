@@ -4,7 +4,7 @@ import type { CellRow, EntryRow } from './rows.js'
 
 /**
  * A *fold* merges the cells of a server's former replicas into a successor. The successor is a later replica of the
- * same server, or another server that takes over a retired one. It writes a fold cell, [0, successor, last], which
+ * same server, or another server that reclaims a retired one. It writes a fold cell, [0, successor, last], which
  * covers `last` and all earlier replicas of that server.
  *
  * The fold cell's sequence number is the dividing line. Each of the successor's counter cells with a higher number

@@ -1,7 +1,7 @@
 /**
  * A fold drops the cells of a replica, but its events are still owed to servers that are stopped or that nobody knows yet.
  * The successor therefore keeps them for the rest of their retention. The copies have a kind of their own, because
- * version 0.6.0 would take an event cell of the successor for a new event and repeat it to its named subscribers.
+ * an event cell of the successor would pass for a new event, and be repeated to named subscribers.
  */
 
 import type { WireValue } from '../../base/codec/wire-value.js'

@@ -7,11 +7,11 @@ import { isUpTo } from './fold.js'
  */
 export class GoneServers {
   /**
-   * Maps each server that is being taken over to its last replica, which may no longer write. It is removed when the
-   * takeover is over.
+   * Maps each server that is being reclaimed to its last replica, which may no longer write. It is removed when the
+   * reclaim is over.
    */
   readonly fenced = new Map<string, ReplicaId>()
-  /** Maps each server whose takeover is complete to its last replica. These rows stay for ever. */
+  /** Maps each server whose reclaim is complete to its last replica. These rows stay for ever. */
   readonly retired = new Map<string, ReplicaId>()
   /** Whether a replica's writes up to sequence number `to` may be merged. */
   takes: (partition: string, replica: ReplicaId, to: number) => boolean = () => true

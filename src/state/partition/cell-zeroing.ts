@@ -106,7 +106,7 @@ export class CellZeroing {
     return changed
   }
 
-  /** Counts the passes listed by replicas that this one takes over, which the local cell will eventually include. */
+  /** Counts the passes listed by replicas that this one reclaims, which the local cell will eventually include. */
   private listedByFormers(entry: EntryRow, what: 'passed' | 'taken'): number {
     const self = this.folds.self!
     let count = 0
@@ -148,14 +148,14 @@ export class CellZeroing {
     })
   }
 
-  /** Whether a replica is another incarnation of this server, or one that this replica takes over. */
+  /** Whether a replica is another incarnation of this server, or one that this replica reclaims. */
   private isFormer(replica: ReplicaId): boolean {
     const self = this.folds.self!
     return replica !== self.replica && (isOfServer(replica, self.replica) || isAmong(replica, self.folds))
   }
 
   /**
-   * Whether another cell names a replica that this one takes over. The local cell must then stay, because it
+   * Whether another cell names a replica that this one reclaims. The local cell must then stay, because it
    * determines who holds that replica's rights.
    */
   private isNamed(entry: EntryRow): boolean {

@@ -27,7 +27,7 @@ export function additionBytes({ granted, object }: Pick<OwnWrite | OwnChange, 'g
 
 /**
  * Returns the entries in spans whose next write would move a long grant list to pages. Such lists arise when one
- * replica takes over another, and in data from versions without pages.
+ * replica reclaims another, and in data from versions without pages.
  */
 export function longLists(generation: Generation, table: CellTable): EntryRow[] {
   if (table.counters.areSimple) return []

@@ -142,19 +142,19 @@ export class FoldIndex implements FoldView {
     return this.released.get(server)?.last
   }
 
-  /** Whether the replica's server was retired and its takeover is complete. */
+  /** Whether the replica's server was retired and its reclaim is complete. */
   isRetired(replica: ReplicaId): boolean {
     return this.gone.isRetired(replica)
   }
 
-  /** Whether another server takes the replica over, in which case a later incarnation of its own server must not. */
+  /** Whether another server reclaims the replica, in which case a later incarnation of its own server must not. */
   isReclaimedElsewhere(replica: ReplicaId): boolean {
     if (this.gone.has(replica)) return true
     for (const { by } of this.covers(replica)) if (!isOfServer(by.replica, replica)) return true
     return false
   }
 
-  /** Whether another server's takeover of this server is still in progress. */
+  /** Whether another server's reclaim of this server is still in progress. */
   isBeingTaken(server: string): boolean {
     return (
       this.gone.fenced.has(server) ||
@@ -216,7 +216,7 @@ export class FoldIndex implements FoldView {
   }
 
   /**
-   * Describes the storages whose grants may give this server work. A successor takes over the grants that anybody has made to
+   * Describes the storages whose grants may give this server work. A successor reclaims the grants that anybody has made to
    * the replicas that it folds. Any other server only redirects its own grants, so it need not wake a storage that it never wrote.
    */
   get withGrantsToFolded(): GrantsTo {
@@ -267,7 +267,7 @@ export class FoldIndex implements FoldView {
     return undefined
   }
 
-  /** Whether `successor` takes over what `replica` has written. */
+  /** Whether `successor` reclaims what `replica` has written. */
   isSuccessor(successor: ReplicaId, replica: ReplicaId): boolean {
     for (const { by } of this.covers(replica)) if (by.replica === successor) return true
     return false
@@ -325,7 +325,7 @@ export class FoldIndex implements FoldView {
     const totals = new Map<ReplicaId, Quantity>()
     for (const [receiver, amount] of granted) {
       const holder = this.holderOf(entry, receiver)
-      // A claim is valid only against the same server's replicas. Another server that took one over keeps its
+      // A claim is valid only against the same server's replicas. Another server that reclaimed one keeps its
       // rights.
       if (amount < 0 && !isOfServer(holder, self.replica)) continue
       // Grants among the folded replicas and their successor cancel out.
@@ -347,7 +347,7 @@ export class FoldIndex implements FoldView {
     }
   }
 
-  /** Whether a cell is of this replica or of one that it takes over. */
+  /** Whether a cell is of this replica or of one that it reclaims. */
   isOwnOrFormer(row: CellRow): boolean {
     const state = this.stateAt(this.table.replicaOf(row))
     return state === this.self || state.coveredBy.some(({ by }) => by === this.self)
@@ -358,7 +358,7 @@ export class FoldIndex implements FoldView {
     return !this.isEmpty && !this.unfinished(entry).next().done
   }
 
-  /** Yields the replicas whose cells or rights such a write would take over, or would redirect to their successors. */
+  /** Yields the replicas whose cells or rights such a write would reclaim, or would redirect to their successors. */
   *unfinished(entry: EntryRow): IterableIterator<ReplicaId> {
     const { self, table } = this
     if (!self || this.isEmpty || table.namespaceOf(entry).kind !== CellKind.counter) return

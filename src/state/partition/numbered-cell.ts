@@ -43,7 +43,7 @@ export function numberedCell(
   return withPages(table, folds, change, cell)
 }
 
-/** A claim is void once an heir has taken its replica over. What is given back after that would become a grant to the heir. */
+/** A claim is void once an heir has reclaimed its replica. What is given back after that would become a grant to the heir. */
 function withoutVoidReturns(
   folds: FoldIndex,
   { entry, granted }: OwnChange,

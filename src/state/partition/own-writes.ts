@@ -231,7 +231,7 @@ export class OwnWrites {
     this.pendingObjects.set(entry, value)
   }
 
-  /** Whether rights may be granted to this replica: not once another one takes it over. */
+  /** Whether rights may be granted to this replica: not once another one reclaims it. */
   canGrant(receiver: ReplicaId): boolean {
     return receiver !== this.table.selfReplica && !this.table.folds?.isFolded(receiver)
   }

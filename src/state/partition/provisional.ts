@@ -172,7 +172,7 @@ function callerOf(value: WireValue | undefined): WithdrawalCaller {
 }
 
 /**
- * A server may name only its own former incarnations as the maker. Withdrawals taken over from another server are
+ * A server may name only its own former incarnations as the maker. Withdrawals reclaimed from another server are
  * listed as its own.
  */
 function makerOf(value: WireValue | undefined, writer: ReplicaId): ReplicaId {

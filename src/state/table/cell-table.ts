@@ -376,7 +376,7 @@ export class CellTable implements EntryRows {
     }
   }
 
-  /** The own cell of an entry, and those that it takes over when it is written next. */
+  /** The own cell of an entry, and those that it reclaims when it is written next. */
   ownRows(entry: EntryRow): CellRow[] {
     const cell = this.findCell(entry, this.self)
     return [...(cell < 0 ? [] : [cell]), ...(this.folds?.rowsToReclaim(entry) ?? [])]

@@ -1,7 +1,7 @@
 import { assertInvariant } from '../../base/model/errors.js'
 import type { CellRow } from '../model/rows.js'
 
-/** Rows per segment: the unit in which space of overwritten rows is reclaimed. */
+/** Rows per segment: the unit in which space of overwritten rows is freed. */
 const SEGMENT_ROWS = 512
 /** The first segment begins small and grows: most replicas have written little in most partitions. */
 const FIRST_SEGMENT_ROWS = 16

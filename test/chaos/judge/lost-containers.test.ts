@@ -49,7 +49,7 @@ t.test('only an unsaved move on a lost disposable server excuses a wrong count',
 
 t.test('a mesh that needs an operator fails', async (t) => {
   t.equal(recoversAlone(day({})).verdict, 'pass')
-  t.match(recoversAlone(day({ recovery: { locked: 3 } })).findings, [{ text: /3 items stay locked/ }])
+  t.match(recoversAlone(day({ recovery: { locked: 3 } })).findings, [{ text: /3 items stay out of reach/ }])
   t.match(recoversAlone(day({ recovery: { hasQuorum: false } })).findings, [{ text: /QUORUM/ }])
   t.match(recoversAlone(day({ accepted: true })).findings, [{ text: /had to be accepted/ }])
 })

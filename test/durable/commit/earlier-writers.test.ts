@@ -14,7 +14,7 @@ class Memory implements MachineMemory {
 }
 
 t.test(
-  'a backup that is put back into its directory takes over from all earlier processes there',
+  'a backup that is put back into its directory reclaims the writes of all earlier processes there',
   async (t) => {
     const root = t.testdir({ data: {} })
     const dataDir = join(root, 'data')

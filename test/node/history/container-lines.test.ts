@@ -255,7 +255,7 @@ t.test('a time range selects exactly its moves of a sum, and a wider one the res
   t.equal(stored(), 1_000n)
 })
 
-t.test('a rollback leaves out exactly the moves of a sum that a restore has reversed', async (t) => {
+t.test("a rollback leaves out exactly the moves of a sum that a player's restore has reversed", async (t) => {
   const { close, first, node, rollBack, second, stored } = await withinOneSum(t)
   const by = `restore:${new Date(first.timeMs).toISOString()}`
   t.ok(

@@ -148,7 +148,7 @@ t.test('a frozen server whose directory another process has taken acknowledges n
   await t.rejects(b.stop(), JournalFailedError)
 })
 
-t.test('an operator says that the original is gone: the copy takes over its items at once', async (t) => {
+t.test('an operator says that the original is gone: the copy reclaims its items at once', async (t) => {
   const { servers, a, b, data, peers } = await mesh(t)
   const { replica } = b.status()
   await b.stop()
@@ -205,7 +205,7 @@ t.test('an attributed withdrawal that a copy makes before its new incarnation is
   await until(() => diamonds(a), { is: 15n })
 })
 
-t.test('a copy leaves an unnumbered withdrawal to its original until it takes over', async (t) => {
+t.test('a copy leaves an unnumbered withdrawal to its original until it reclaims the rights', async (t) => {
   const { servers, a, b, data, peers } = await mesh(t)
   const listen = { host: '127.0.0.1', port: Number(new URL(a.address).port) }
   await b.stop()
@@ -343,12 +343,12 @@ t.test('onlyCopy is refused without a data directory', async (t) => {
   await t.rejects(MeshNode.start(options), { message: /onlyCopy: it needs a dataDir/ })
 })
 
-t.test('the refusals of a copy name the remedy, and onlyCopy unlocks its items later too', async (t) => {
+t.test('the refusals of a copy name the remedy, and onlyCopy reclaims its items later too', async (t) => {
   const { servers, save, options } = await copiedWithCheckpoint(t)
   const copy = await servers.start('b', options)
   const vault = copy.storage('vault')
   await vault.deposit(DIAMOND, 1).reached('STRONG', PATIENT)
-  const locked = { message: /13 are locked.*silo-mesh reclaim.*onlyCopy/ }
+  const locked = { message: /13 are out of reach.*silo-mesh reclaim.*onlyCopy/ }
   await t.rejects(vault.withdraw(DIAMOND, 5, { mode: 'backed', timeoutMs: 0 }), locked)
   t.throws(() => vault.withdrawNow(DIAMOND, 5, { mode: 'optimistic' }), locked)
   t.throws(() => vault.batch([{ item: DIAMOND, withdraw: 5 }]), locked)

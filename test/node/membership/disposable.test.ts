@@ -41,7 +41,7 @@ t.test('a lost disposable server is retired without an operator, and no other ki
   await mesh.pass(15_000)
   t.strictSame(membersOf(keeper), ['keeper', 'match', 'weekend'])
   const locked = async () => (await mesh.passUntil(recoveryOf(keeper))).locked
-  t.equal(await locked(), 60, 'the chaos judge sees what is locked')
+  t.equal(await locked(), 60, 'the chaos judge sees what is out of reach')
   await mesh.pass(25_000)
   t.strictSame(membersOf(keeper), ['keeper', 'weekend'])
   t.equal(await locked(), 0)

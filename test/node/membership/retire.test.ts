@@ -12,7 +12,7 @@ import { meshAfter } from '../virtual-mesh.js'
 
 const DIRT = 'minecraft:dirt'
 
-t.test('servers that are gone for good are taken over with all that they had', async (t) => {
+t.test('servers that are gone for good are reclaimed with all that they had', async (t) => {
   await using mesh = new TestMesh()
   const [a, b, c, d, e] = [
     await mesh.start('a'),
@@ -247,7 +247,7 @@ t.test('the only voter leaves to the other server', async (t) => {
   t.same(b.status().retiring, [])
 })
 
-t.test('one server takes over others, one after the other', async (t) => {
+t.test('one server reclaims others, one after the other', async (t) => {
   await using mesh = new TestMesh()
   const nodes = []
   for (const name of ['a', 'b', 'c', 'd', 'e']) nodes.push(await mesh.start(name))
@@ -373,7 +373,7 @@ async function returnDuringRetirement(mesh: TestMesh, before: (a: MeshNode, b: M
   return { a, b, finish }
 }
 
-t.test('a server leaves before its former incarnation is taken over', async (t) => {
+t.test('a server leaves before its former incarnation is reclaimed', async (t) => {
   await using mesh = new TestMesh()
   const { a, b, finish } = await returnDuringRetirement(mesh, async (_, former) => {
     former.storage('vault').deposit(DIRT, 10)
@@ -385,7 +385,7 @@ t.test('a server leaves before its former incarnation is taken over', async (t) 
   t.equal((await mesh.passUntil(a.storage('vault').take(DIRT, 64))).amount, 15n)
 })
 
-t.test('a compensation that another server has taken over is acknowledged there', async (t) => {
+t.test('a compensation that another server has reclaimed is acknowledged there', async (t) => {
   await using mesh = new TestMesh()
   let id = ''
   const { a, b, finish } = await returnDuringRetirement(mesh, async (a, former) => {

@@ -93,7 +93,7 @@ t.test('a server that is behind on retirements claims nothing when its links clo
   const { city, isolate, lobby, mesh, startOnNewDisk, take, vaultOn } = await mineWithDiamonds(t)
   mesh.crash('mine')
   await mesh.pass(20_000)
-  // The takeover begins only after the cut, because an heir's fold would tell the new server of its retirement.
+  // The reclaim begins only after the cut, because an heir's fold would tell the new server of its retirement.
   const reclaims = [lobby, city].map((node) => suspend(coreOf(node).retirements, 'takeStep'))
   await mesh.passUntil(lobby.members.retire(['mine']))
   // The retirement would wait for the new server if the others had its member cell.

@@ -57,7 +57,7 @@ class Game {
   }
 }
 
-t.test('a crash before, within and after the save of a world', async (t) => {
+t.test('a crash before, within and after the save of a chunk', async (t) => {
   for (const moment of ['before', 'within', 'after', 'committed'] as const) {
     await using mesh = new TestMesh()
     const game = new Game(await mesh.start('a'))

@@ -12,7 +12,7 @@ const REFUSALS = {
 for (const [by, error] of Object.entries(REFUSALS))
   for (const logsOut of [false, true])
     t.test(
-      `a cheat whose state ${by} refuses cannot keep coins locked by ${logsOut ? 'leaving' : 'staying'}`,
+      `a cheat whose state ${by} refuses cannot keep coins out of reach by ${logsOut ? 'leaving' : 'staying'}`,
       async (t) => {
         const { database, far, mesh, mule, take, zone } = await guild(t)
         zone.node.storage('guild').deposit(COIN, 50)

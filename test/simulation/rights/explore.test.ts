@@ -85,7 +85,7 @@ t.test('two rival folds excuse no loan that was lost with its disk', async (t) =
   t.equal(withOneMinted.failure?.check, 'doubled')
 })
 
-t.test('a holder under a reused name is unknown only if the takeover was proposed without it', async (t) => {
+t.test('a holder under a reused name is unknown only if the reclaim was proposed without it', async (t) => {
   const { steps } = HISTORIES['an unknown holder that bears the name of a retired server']!
   const ifMetBefore = async (step: string) => {
     const { excused, failure } = await replay(
@@ -140,7 +140,7 @@ t.test('an admission that a crash has lost is no excuse for a claim', async (t) 
   t.equal(failure?.check, 'doubled')
 })
 
-t.test('reports that omit a known holder are no excuse for a takeover without its writes', async (t) => {
+t.test('reports that omit a known holder are no excuse for a reclaim without its writes', async (t) => {
   for (const method of ['missing', 'toName'] as const)
     t.teardown(
       override(

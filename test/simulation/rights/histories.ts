@@ -10,7 +10,7 @@ const SPENT_LOAN = 'deposit b 2; grant b a 2; calm; withdraw a 2; calm; wipe a; 
 /** Only c keeps the lender's redirected grant, and only a keeps the cell that includes the borrower's. */
 const REDIRECT = 'tick a; commit a; send a b; tick b; commit b; send b c b@1; commit c; restore b'
 
-/** Histories that have doubled or locked items, each with the excuses that it still needs. */
+/** Histories that have doubled items or put them out of reach, each with the excuses that it still needs. */
 export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {
   'a claim before the member list is loaded': {
     needs: [],
@@ -27,7 +27,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     steps: `deposit a 2; round; wipe a; start a; link a b; link a c; send b a; tell b a; isolate a;
       wait a; tick a; retire b a@1; round; round; round; round; round`,
   },
-  'a claim that is given back after the takeover': {
+  'a claim that is given back after the reclaim': {
     needs: ['unknown-holder'],
     steps: `deposit a 2; round; start d; link d a; withdraw a 2; commit a; send a d; wipe a; start a;
       link a b; link a c; send b a; tell b a; wait a; tick a; close a; link a d; send d a; tick a;
@@ -141,7 +141,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       send c a c@1; send c a b@1; send c a a@2; send b a b@3; wait a; commit a; send a b a@3;
       send a c a@3; commit b; commit c; tell b a; tell c a; settle a; collect a`,
   },
-  'a takeover whose every copy is lost': {
+  'a reclaim whose every copy is lost': {
     needs: ['lost-reclaim'],
     steps: `deposit b 2; grant b a 2; commit b; send b a; withdraw a 2; commit a; send a b a@1; commit b;
       start d; link d a; send a d; wipe a; propose c a@1; apply c; report c; apply b; report b;
@@ -219,7 +219,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       apply d; tick b; commit b; tick b; commit b; send b c; tick c; commit c; send c d c@1; commit d;
       restore c; wipe b`,
   },
-  'a takeover whose proposer has not met the claimant': {
+  'a reclaim whose proposer has not met the claimant': {
     needs: [],
     steps: `start d; link d a; send a d; deposit d 1; grant d a 1; wipe a; propose b a@1; start a;
       link a b; link a c; send b a b@1; send b a a@1; send b a c@1; wait d; commit d; wait a;
@@ -240,7 +240,7 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       tick b; settle b; tick a; start e; link e a; link e b; link e c; link e d; wait e; apply e;
       send d e a@4; send e b a@4`,
   },
-  'the same takeover, after the first report to name the claimant has lapsed': {
+  'the same reclaim, after the first report to name the claimant has lapsed': {
     needs: [],
     steps: `start d; link d a; send a d; deposit d 1; grant d a 1; wipe a; propose b a@1; start a;
       link a b; link a c; send b a b@1; send b a a@1; send b a c@1; wait d; commit d; wait a;

@@ -48,7 +48,7 @@ class RetiringWorld extends World {
     for (const one of inherited) Object.assign(one, { successor, before: last })
   }
 
-  /** Not one that has come back, and whose former replicas are being taken over. */
+  /** Not one that has come back, and whose former replicas are being reclaimed. */
   private heir(...lasts: readonly string[]): string | undefined {
     const isTaken = (name: string) => lasts.some((last) => last.startsWith(`${name}@`))
     const others = this.nodes.filter(({ name }) => !isTaken(name) && !this.gone.fenced.has(name))
@@ -191,7 +191,7 @@ test.test('an outdated swept cell can be removed although a dropped replica stil
   t.equal(partition.table.total(entry), 0)
 })
 
-test.test('random lives: servers that are gone for good are taken over, once, and forgotten', async () => {
+test.test('random lives: servers that are gone for good are reclaimed, once, and forgotten', async () => {
   let over = 0
   for (let seed = 1; seed <= HISTORIES; seed++) {
     try {
@@ -200,7 +200,7 @@ test.test('random lives: servers that are gone for good are taken over, once, an
       throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error })
     }
   }
-  assert.ok(over > HISTORIES, `${over} servers taken over`)
+  assert.ok(over > HISTORIES, `${over} servers reclaimed`)
 })
 
 function live(seed: number): number {
@@ -208,7 +208,7 @@ function live(seed: number): number {
   for (let step = 0; step < 400; step++) world.step()
   // Folds wait for each other.
   for (let round = 0; round < 3; round++) world.heal()
-  assert.deepEqual(world.retirements, [], 'all are taken over')
+  assert.deepEqual(world.retirements, [], 'all are reclaimed')
   for (const item of ITEMS) {
     const expected = world.expected(item)
     for (const node of world.nodes) {

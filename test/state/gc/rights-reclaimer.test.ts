@@ -37,7 +37,7 @@ class Replica {
     return this.flush()
   }
 
-  /** Takes over a replica, without a claim before. */
+  /** Reclaims a replica, without a claim before. */
   fold(last: string): this {
     const fold = new FoldWriter(this.partition)
     fold.begin(last)

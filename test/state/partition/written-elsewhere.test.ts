@@ -15,7 +15,7 @@ function written(): Partition {
   return partition
 }
 
-t.test('a replica that another process may still write is not taken over', async (t) => {
+t.test('a replica that another process may still write is not reclaimed', async (t) => {
   const partition = written()
   partition.writtenElsewhere = new Set(['b@1'])
   const fold = new FoldWriter(partition)

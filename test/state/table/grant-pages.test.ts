@@ -117,7 +117,7 @@ t.test('the list shrinks when borrowers are folded', async (t) => {
   }
 })
 
-t.test('a successor takes over the pages of the former replica', async (t) => {
+t.test('a successor reclaims the pages of the former replica', async (t) => {
   const former = new Server('a@1')
   former.partition.own.deposit(former.entry, 10_000)
   for (let borrower = 0; borrower < 1_500; borrower++)

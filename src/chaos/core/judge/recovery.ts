@@ -1,12 +1,12 @@
 import { type Check, type Finding, failIfAny, linesOf, named } from './check.js'
 import { loginsOf } from './players/gifts.js'
 
-/** Once disposable servers are lost, no item stays locked, `QUORUM` works, and no save needs an operator's decision. */
+/** Once disposable servers are lost, no item stays out of reach, `QUORUM` works, and no save needs an operator's decision. */
 export const recoversAlone: Check = (history) => {
   const { faults, recoveries, run } = history
   const findings = recoveries.flatMap(({ hasQuorum, line, locked, server }): Finding[] =>
     [
-      ...(locked > 0 ? [`${locked} items stay locked on ${server}`] : []),
+      ...(locked > 0 ? [`${locked} items stay out of reach on ${server}`] : []),
       ...(hasQuorum ? [] : [`the writes of ${server} do not reach QUORUM`]),
     ].map((text) => ({ text, lines: [line] })),
   )

@@ -92,7 +92,7 @@ export function troubleDisks(
   }
 }
 
-/** The original and its clone meet different halves. The clone stops before the network heals, and the original takes over. */
+/** The original and its clone meet different halves. The clone stops before the network heals, and the original reclaims its items. */
 export function clone(stage: Stage, name: string, others: readonly string[]): FaultRecipe {
   const original = stage.server(name)
   const servers = [...stage.servers.keys()]
@@ -113,7 +113,7 @@ export function clone(stage: Stage, name: string, others: readonly string[]): Fa
       await twin.stop()
       await heal()
       await stage.until(
-        'the take-over by the original',
+        'the reclaim by the original',
         async () =>
           (await original.call('state', undefined)).replica > replica && original.call('reclaim', undefined),
       )

@@ -57,7 +57,7 @@ export function cutOffUntilRetired(stage: Stage, name: string): FaultRecipe {
   return { title: `${name} is cut off with its players`, servers, down: servers, lostDisk: servers, begin }
 }
 
-/** Records on each running server whether items are still locked, and whether a write reaches `QUORUM`. The judge decides. */
+/** Records on each running server whether items are still out of reach, and whether a write reaches `QUORUM`. The judge decides. */
 export async function probeRecovery(stage: Stage): Promise<void> {
   const probe = () => Promise.all(stage.awake.map((server) => server.call('recovery', undefined)))
   await stage.becomes(PATIENCE_MS, async () => {

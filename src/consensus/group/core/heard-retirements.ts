@@ -5,7 +5,7 @@ import { type GroupAdvertisement, MAX_ENDED_GROUPS } from './group-advertisement
 export interface GroupPosition {
   /** The group that it belongs to, or ''. */
   readonly groupId: string
-  /** The revision of that group's store that it has applied. */
+  /** The revision of that group's strong keys that it has applied. */
   readonly revision: number
   /** Whether no server is left from which it could learn that group's log. */
   isGone(groupId: string): boolean

@@ -3,7 +3,7 @@ import type { LedgerEntry, LedgerFilter, LedgerLine } from '../entry.js'
 /** A deal may have a thousand players, and each of them gets lines. */
 export const MAX_PARTNERS = 16
 
-/** Selects the lines of deals, and besides them only gaps and the records of restores. Earlier versions understand it too. */
+/** Selects the lines of deals, and besides them only gaps and the records of players' restores. */
 export const OUTSIDE_STORAGES = { storage: '', deals: true } as const satisfies LedgerFilter
 
 /** One player's net change of one item, through deals with the same partners between two marks. */

@@ -81,7 +81,7 @@ export class ProvisionalIndex {
     for (const { withdrawal } of this.own.values()) yield withdrawal
   }
 
-  /** Finds an unfinished withdrawal of this server. Returns undefined if another server has taken it over. */
+  /** Finds an unfinished withdrawal of this server. Returns undefined if another server has reclaimed it. */
   find(id: string): ProvisionalWithdrawal | undefined {
     const withdrawal = this.own.get(id)?.withdrawal
     const held = withdrawal && this.asHeld(this.itemEntry(withdrawal), withdrawal)

@@ -36,7 +36,7 @@ export interface Retirement {
   readonly atMs?: number
 }
 
-/** One partition of a server that is taken over. */
+/** One partition of a server that is reclaimed. */
 export interface Portion {
   readonly partition: string
   /** The server that folds the retired server's cells in this partition. */

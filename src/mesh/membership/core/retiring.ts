@@ -62,7 +62,7 @@ export type RetirementStep =
   | { readonly do: 'reclaim'; readonly portions: readonly Portion[]; readonly passesStopped: boolean }
   /**
    * No remaining member has reported the last writes that members may merge, or a report names a replica that its member has
-   * forgotten, so all of them must report again. After a takeover, `lostIn` names the partitions of those writes.
+   * forgotten, so all of them must report again. After a reclaim, `lostIn` names the partitions of those writes.
    */
   | { readonly do: 'report-again'; readonly lostIn?: readonly string[] }
 
@@ -233,7 +233,7 @@ export class Retiring {
     // A server that is loading may know no other member, and would take its own empty report for all of them.
     const mayPropose = (member: string) => isAlive(member, mesh) && !mesh.members.get(member)?.isLoading
     if (!mayPropose(mesh.self)) return undefined
-    // Only the first of the others by name proposes the takeover. If it fails, the next one does.
+    // Only the first of the others by name proposes the reclaim. If it fails, the next one does.
     const present = this.present(server, mesh)
     if (present.some(([member]) => member < mesh.self && mayPropose(member))) return undefined
     if (this.missing(server, mesh).length > 0) return undefined
@@ -279,14 +279,14 @@ export class Retiring {
    * Picks a successor, preferring a member that is alive, is lasting, can begin at once, is a keeper, may vote, stays up, and
    * holds the most writes of the retired server, in that order. While there are withdrawals to inherit, keepers come last
    * instead, because they may have no game to take compensated items back from a player. Voting then counts neither way: a
-   * voter may have no game either, but a non-voter is often off, and would lock the inherited rights.
+   * voter may have no game either, but a non-voter is often off, and would keep the inherited rights out of reach.
    */
   private successor(partition: string, present: readonly Report[], mesh: SeenMesh): Report {
     const needsGame = present.some(([, { portions }]) => portionIn(portions, partition)?.needsGame)
     const worth = ([member, { portions }]: Report) => {
       const seen = mesh.members.get(member)
       const known = rowsIn(portions, partition).reduce((sum, { number }) => sum + number, 0)
-      // A retired server that has returned is still waiting for the takeover of its own former replicas.
+      // A retired server that has returned is still waiting for the reclaim of its own former replicas.
       const isFree = !this.isOpen(member)
       const canBegin = !portionIn(portions, partition)?.hasFormers
       const byRole = needsGame ? [!seen?.keeper] : [seen?.keeper === 'keeping', seen?.mayVote]
@@ -422,7 +422,7 @@ export function fencedEntry(last: ReplicaId, by: string, earlier: Retirement | u
 
 /**
  * Returns the fenced entry with a later replica of the retired name as the successor wherever that one has claimed the rights, or
- * undefined if there is nothing to add. Any other heir would get them a second time. The takeover of every version keeps a successor
+ * undefined if there is nothing to add. Any other heir would get them a second time. A reclaim keeps a successor
  * that it finds in the entry.
  */
 export function withClaimants(

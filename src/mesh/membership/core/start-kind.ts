@@ -3,7 +3,7 @@ import type { Partition } from '../../../state/partition/partition.js'
 import type { Admission } from '../../gossip/core/quorum.js'
 
 export const STRANDED =
-  'the first load of this server was interrupted, so its former rights stay locked until it links with its mesh. Give it `peers`, or run `silo-mesh reclaim` if no other server is left'
+  'the first load of this server was interrupted, so its former rights stay out of reach until it links with its mesh. Give it `peers`, or run `silo-mesh reclaim` if no other server is left'
 
 /** In which senses a starting server is new. It is worked out once, before the server writes its member cell. */
 export interface StartKind {

@@ -53,7 +53,7 @@ export interface Reach {
   readonly itemIds?: readonly string[]
   /** See `ItemHistory.asOfMs`. The plan's item keys are those of that time. */
   readonly namesAsOfMs?: number
-  /** The restores that had already reversed some of its lines. Those lines are free once a restore is rolled back. */
+  /** The players' restores that had already reversed some of its lines. Those lines are free once a player's restore is rolled back. */
   readonly restores?: readonly Restore[]
   /** See `Piece.endsBefore`. */
   readonly endsBefore?: string
@@ -127,7 +127,7 @@ export class Planner {
     for (const written of lines) {
       const line = asOriginal(written, history)
       const restore = restoreOf(line)
-      // A restore that is rolled back brings back the operations which it had reversed.
+      // A player's restore that is rolled back brings back the operations which it had reversed.
       if (restore && !own.selects(line) && !earlier.ownerOf(line, written)) this.restores.add(restore)
     }
   }

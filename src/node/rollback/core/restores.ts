@@ -10,7 +10,7 @@ export interface Restore {
   readonly timeMs: number
 }
 
-/** Returns the restore that a line records, if it records one. */
+/** Returns the player's restore that a line records, if it records one. */
 export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerLine): Restore | undefined {
   if (outcome !== 'durable' || !by?.startsWith(RESTORE_BY)) return undefined
   const backupMs = isoDateMs(by.slice(RESTORE_BY.length))
@@ -21,13 +21,13 @@ export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerL
 export class Restores {
   private readonly byPlace = new Map<string, Restore[]>()
 
-  /** The restore and the operations name their items by the same keys. */
+  /** The player's restore and the operations name their items by the same keys. */
   add(restore: Restore): void {
     const key = placeKey(restore)
     this.byPlace.set(key, [...(this.byPlace.get(key) ?? []), restore])
   }
 
-  /** Returns a restore that has reversed everything that happened at this place between the two times. */
+  /** Returns a player's restore that has reversed everything that happened at this place between the two times. */
   covering(place: Place, firstMs: number, lastMs = firstMs): Restore | undefined {
     if (this.byPlace.size === 0) return undefined
     return this.byPlace

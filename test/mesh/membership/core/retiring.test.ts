@@ -64,7 +64,7 @@ class Story {
       const entry = this.entries.get(name)!
       const [portion] = entry.portions
       const mayEnd = this.retiring.mayEnd(name, '')
-      this.lines.push(`  ${name}: ${mayEnd ? 'over' : 'waits for what it was to take over itself'}`)
+      this.lines.push(`  ${name}: ${mayEnd ? 'over' : 'waits for what it was to reclaim itself'}`)
       if (mayEnd)
         this.entries.set(name, { ...entry, phase: 'over', portions: [{ ...portion!, isDone: true }] })
     } else throw new Error(what)
@@ -118,7 +118,7 @@ class Story {
           this.entries.set(server, decodeRetirement(encodeRetirement({ ...entry, phase: 'taken', portions })))
           for (const { rows, successor } of portions)
             say(
-              `${successor} takes over ${rows.map((row) => `${row.replica} ${row.number}`).join(', ') || 'nothing'}`,
+              `${successor} reclaims ${rows.map((row) => `${row.replica} ${row.number}`).join(', ') || 'nothing'}`,
             )
           break
         }

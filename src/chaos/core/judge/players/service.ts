@@ -37,7 +37,7 @@ export const vaultsOpen: Check = ({ plays }) => {
   const due = plays.filter((play): play is Numbered<Move> => play.type === 'take' && play.isDue === true)
   const short = due.filter(({ asked, moved }) => moved !== Object.values(asked)[0])
   const why = short[0]?.shortfall ?? short[0]?.error ?? 'without an answer'
-  const text = `${short.length} of ${due.length} vaults were locked (${why}): ${named(short)}`
+  const text = `${short.length} of ${due.length} vaults were out of reach (${why}): ${named(short)}`
   return failIfAny(
     'what was put away can be taken back',
     due.length,

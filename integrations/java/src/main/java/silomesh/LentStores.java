@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 /** The stores in which a client looks for the saves that a crash has left open. */
 final class LentStores {
     private SaveStore ofGame;
-    /** For players and for worlds, the store of the latest session. */
+    /** For players and for chunks, the store of the latest session. */
     private final Map<String, SaveStore> ofSessions = new HashMap<>();
 
     synchronized void lend(SaveStore store) {

@@ -49,7 +49,7 @@ record NodeSettings(Map<String, String> values) {
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
             #only_copy=true
             #
-            # Set this on two or more servers that stay up, such as lobbies, so that a stop of another locks no items.
+            # Set this on two or more servers that stay up, such as lobbies, so that a stop of another puts no items out of reach.
             #keeper=true
             #
             # Set this on a server that is often off or thrown away, so that the others never need its vote.

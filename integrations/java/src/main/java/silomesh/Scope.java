@@ -7,10 +7,10 @@ import java.util.Map;
  * The unit that a game saves and loads atomically.
  *
  * @param kind "world" or "player"
- * @param id the name of the world or the player
+ * @param id the name of the chunk or the player
  */
 public record Scope(String kind, String id) {
-    /** A world, with its chests and machines. */
+    /** A chunk, with its chests and machines. It may be as large as the whole map. */
     public static Scope world(String id) {
         return new Scope("world", id);
     }

@@ -68,7 +68,7 @@ public final class SessionBuilder {
     }
 
     /**
-     * Makes a login wait for the node that last had the save, as that of a world does by default. A crash then locks the player out
+     * Makes a login wait for the node that last had the save, as that of a chunk does by default. A crash then locks the player out
      * until that node is back, but never leaves a move counted twice for a while.
      */
     public SessionBuilder withoutTakeOver() {
@@ -97,7 +97,7 @@ public final class SessionBuilder {
     /**
      * Lets a player log in while the server that last had the save is away. The login waits so long for the last save
      * of a game that is known to have ended, and the session reconciles the save when the server is back. The default of a
-     * player is two seconds, and a world has none. Moves fail with {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It
+     * player is two seconds, and a chunk has none. Moves fail with {@code SAVE_OVERDUE} while an earlier one has been unsaved for so long. It
      * needs {@link #load}.
      */
     public SessionBuilder takeOverAfter(Duration patience) {
@@ -126,7 +126,7 @@ public final class SessionBuilder {
     }
 
     /**
-     * Saves at this interval, beside the save after each move. The default is five seconds for a player and 30 for a world, and the most is half of
+     * Saves at this interval, beside the save after each move. The default is five seconds for a player and 30 for a chunk, and the most is half of
      * {@link #takeOverSilentAfter}. It needs {@link #load}.
      */
     public SessionBuilder autosaveEvery(Duration interval) {

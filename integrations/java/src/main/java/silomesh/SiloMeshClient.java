@@ -201,7 +201,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
     }
 
     /**
-     * The players and worlds whose session has ended here, and whose last save a {@link SaveStore} lacks so far. After
+     * The players and chunks whose session has ended here, and whose last save a {@link SaveStore} lacks so far. After
      * {@link #close}, tell the owner about them: each goes on from an earlier save. A client goes on trying to store up
      * to 16,384 such saves, with 128 MiB in all.
      */
@@ -220,7 +220,7 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
      * <p>It begins once the node has reached a majority of the voters. It leaves a save alone that is open in another
      * game, which it tells by the client's name, and one that shows no trace of its last session on this server, as in
      * an old copy of the store. If the store is the right one, use {@code silo-mesh saves settle}. The client also
-     * knows the stores of the latest player and the latest world, so a game with more lends one that chooses among
+     * knows the stores of the latest player and the latest chunk, so a game with more lends one that chooses among
      * them by the scope.
      *
      * @throws IllegalStateException if the client has another store already
