@@ -210,7 +210,14 @@ export const EXPECTED = {
     departure: 'must occur',
     retirement: 'must occur',
   },
-  claims: { stored: 'must occur', missed: 'must occur', 'given back': 'must occur' },
+  claims: {
+    stored: 'must occur',
+    missed: 'must occur',
+    'given back': 'must occur',
+    'withheld on a sick disk': 'must occur',
+    'withheld after a restore': 'must occur',
+    'withheld from a former store': 'must occur',
+  },
   'lost disk': { retirement: 'must occur', 'return under its name': 'must occur' },
   rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {

@@ -36,7 +36,7 @@ export interface StoreTarget {
 
 const US = 1000
 const SICK_SYNC_US = 1_500_000
-const LOW_SPACE = { freeBytes: 1e6, totalBytes: 1e10 } as const
+export const LOW_SPACE = { freeBytes: 1e6, totalBytes: 1e10 } as const
 /** A struck disk is this many times slower. With a loss of power to follow, it stays so for `LAG_MS`. */
 const SLOWDOWN = 1_000
 const LAG_MS = 150

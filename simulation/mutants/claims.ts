@@ -6,6 +6,7 @@ import type { SaveParts } from '../../src/saves/save-parts.js'
 import { ClosedClaim } from '../../src/saves/session/closed-claim.js'
 import type { SessionDriver } from '../../src/saves/session/session-driver.js'
 import { SessionSnapshots } from '../../src/saves/session/session-snapshots.js'
+import { StoreAdmission } from '../../src/saves/stores/store-admission.js'
 import type { Mutant } from './mutant.js'
 
 /** The private members that the mutants replace or read. */
@@ -63,6 +64,26 @@ export const claimMutants: readonly Mutant[] = [
     ...common,
     name: 'a-claim-precedes-the-reconciliation',
     apply: misinformed({ log: { isUnreconciled: () => false } }),
+  },
+  {
+    ...common,
+    name: 'a-claim-waits-for-a-sick-disk',
+    apply: misinformed({ disk: { problem: undefined } }),
+  },
+  {
+    ...common,
+    name: 'a-claim-takes-a-save-from-before-the-restore',
+    apply: misinformed({ latestRestore: () => undefined }),
+  },
+  {
+    ...common,
+    name: 'a-claim-goes-to-a-store-that-is-no-longer-admitted',
+    apply: (run) =>
+      run.override(StoreAdmission.prototype, 'admittedStore', (admitted) => {
+        return function (this: StoreAdmission, scope) {
+          return admitted.call(Object.create(this, { judge: { value: () => ({ kind: 'admit' }) } }), scope)
+        }
+      }),
   },
   {
     ...common,

@@ -5,7 +5,7 @@ import { MAX_RETIRED_AT_ONCE } from '../mesh/membership/retire.js'
 import { recordEmptyGroup, restoreAccess, scratchBackend } from '../node/access/restore.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import type { Manifest } from './manifest.js'
-import { startOffline } from './offline-node.js'
+import { type Identity, startOffline } from './offline-node.js'
 import type { NewIdentity } from './restore-saves.js'
 
 /** Several times what reclaiming a cell needs. */
@@ -29,7 +29,7 @@ interface Recovery {
 export async function recoverMesh(
   environment: Environment,
   dataDir: string,
-  manifest: Manifest,
+  manifest: Identity & Pick<Manifest, 'saves'>,
   others: readonly string[],
   staysAlone: boolean,
   { backend, identities = [], isConsistent = false }: Recovery = {},
@@ -86,7 +86,7 @@ export async function recoverMesh(
 async function leaveReplica(
   environment: Environment,
   dataDir: string,
-  manifest: Manifest,
+  manifest: Identity,
   inBackend: Partial<MeshNodeOptions> | undefined,
 ): Promise<void> {
   const node = await startOffline(environment, dataDir, manifest, inBackend)

@@ -1,7 +1,6 @@
 import { ConflictError } from '../../../src/base/model/errors.js'
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
-import type { OwnSlot } from '../../../src/save-stores/save-slot.js'
-import { type SwappingStore, saveStores } from '../../../src/save-stores/save-stores.js'
+import type { SwappingStore } from '../../../src/save-stores/save-stores.js'
 import { gameVersionOf, takeOverFactsOf, unwrapState } from '../../../src/saves/core/save-envelope.js'
 import { parseSaveMark } from '../../../src/saves/core/save-mark.js'
 import type { MarkSwap, StoredSave } from '../../../src/saves/save-options.js'
@@ -10,8 +9,7 @@ import type { Run } from '../../run/run.js'
 import type { Traveller } from '../../run/travellers.js'
 import type { Line } from '../deals/line.js'
 import { ReplicatedRow } from '../replicated-row.js'
-
-const STORE = { place: 'the simulated database', text: '00000000-0000-4000-8000-000000000130' }
+import { IDENTITY, storeOfSlot } from './database.js'
 
 /** A player who logs in and out all the time, and whose save is a row of a database that fails over. */
 export class Commuter implements Traveller {
@@ -42,12 +40,9 @@ export class Commuter implements Traveller {
     return unwrapState(this.stored?.state, `player:${this.scope.player}`).state
   }
 
-  /** The save as one process sees it, under the code that all stores of the package share. */
+  /** The save as one process sees it. */
   storeOver(line: Line, readableVersion: number): SwappingStore {
-    const unused = (): never => {
-      throw new Error('the workload makes no such call')
-    }
-    const slot: OwnSlot = {
+    return storeOfSlot(line.environment, IDENTITY, this.scope.player, {
       read: () => line.send(() => structuredClone(this.row.visible)),
       swap: async (expected, { json, mark }) => {
         const isSwapped = await this.send(line, () => this.swap({ state: JSON.parse(json), mark }, expected))
@@ -58,18 +53,7 @@ export class Commuter implements Traveller {
         return isSwapped
       },
       claim: (swap) => this.claim(line, swap, readableVersion),
-      readRaw: unused,
-      remove: unused,
-    }
-    return saveStores({
-      environment: line.environment,
-      slotOf: () => slot,
-      jointOf: () => ({ store: { name: STORE.place, swapAll: unused }, address: undefined }),
-      records: { read: async (name, initial) => (name === 'identity' ? STORE : { ...STORE, text: initial }) },
-      list: unused,
-      history: undefined,
-      retention: undefined,
-    }).of(this.scope.player)
+    })
   }
 
   private claim(

@@ -1,18 +1,22 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { takeOverFactsOf } from '../../../src/saves/core/save-envelope.js'
-import type { Run } from '../../run/run.js'
+import { type Run, textOf } from '../../run/run.js'
 import { travellersOf } from '../../run/travellers.js'
 import { Line, type LineQuality } from '../deals/line.js'
 import { awaitLastLogouts } from '../saves.js'
 import type { Workload } from '../workload.js'
 import { Commuter } from './commuter.js'
+import { logInAfterRestore } from './restored-mesh.js'
 import { ShortVisit } from './short-visit.js'
+import { logInOnSickDisk } from './sick-server.js'
 
 const LOOK_EVERY_MS = 100
 /** The chance that a second login begins together with the first, and that one begins at each look during a visit. */
 const RACE_SHARE = 0.2
 const INTRUSION_SHARE = 0.05
+/** A restore starts three nodes, and so costs as much as a good part of the run. */
+const RESTORE_SHARE = 0.5
 
 /** Begins a visit on a random server, unless that is down. */
 type Visit = (commuter: Commuter) => ShortVisit | undefined
@@ -21,10 +25,12 @@ const finishers = new WeakMap<Run, () => void>()
 
 /**
  * Players log in and out in quick succession, so that most logins claim their save (U21). Logins race, are refused and aborted, and meet
- * crashes. The database delays statements, loses answers and fails over.
+ * crashes. The database delays statements, loses answers and fails over. The healed mesh then stages the situations in which a login
+ * must read instead.
  */
 export const logins: Workload = {
   name: 'logins',
+  finishMs: 120_000,
   begin(run) {
     const random = run.cluster.kernel.random.fork('workload-logins')
     const faultyUntilUs = run.nowUs + run.options.safetyMs * 1_000
@@ -41,13 +47,23 @@ export const logins: Workload = {
     travellersOf(run).push(...commuters)
     for (const commuter of commuters) commute(run, () => visit(commuter), random, faultyUntilUs)
     finishers.set(run, () => {
-      for (const commuter of commuters) leaveForGood(run, commuter, visit)
+      const left = commuters.map((commuter) => leaveForGood(run, commuter, visit))
+      const staged = Promise.all(left).then(() => stage(run, commuters, random.fork('stage')))
+      run.ask(run.cluster.servers[0]!, 'the staged logins', staged, (error) => {
+        if (error !== undefined) run.fail('U21', `a staged login fails: ${textOf(error)}`, undefined)
+      })
     })
   },
   finish(run) {
     finishers.get(run)!()
     awaitLastLogouts(run)
   },
+}
+
+async function stage(run: Run, commuters: readonly Commuter[], random: SeededRandom): Promise<void> {
+  const server = random.pick(run.members.filter(({ node }) => node))
+  await logInOnSickDisk(run, server, random.pick(['low', 'hung'] as const))
+  if (random.chance(RESTORE_SHARE)) await logInAfterRestore(run, server, commuters, random)
 }
 
 function visitsOver(run: Run, quality: LineQuality, random: SeededRandom): Visit {
@@ -76,14 +92,17 @@ function commute(run: Run, visit: () => ShortVisit | undefined, random: SeededRa
 }
 
 /** Visits go on until one has left a closed save that carries no mark. */
-function leaveForGood(run: Run, commuter: Commuter, visit: Visit): void {
+function leaveForGood(run: Run, commuter: Commuter, visit: Visit): Promise<void> {
   let latest: ShortVisit | undefined
-  const look = () => {
-    const { carried } = takeOverFactsOf(commuter.stored?.state, `player:${commuter.scope.player}`)
-    commuter.hasLeft = latest?.hasLeft === true && carried.length === 0
-    if (commuter.hasLeft || run.over) return
-    run.cluster.after(LOOK_EVERY_MS, look)
-    if (!latest?.isActive) latest = visit(commuter)
-  }
-  look()
+  return new Promise((resolve) => {
+    const look = () => {
+      const { carried } = takeOverFactsOf(commuter.stored?.state, `player:${commuter.scope.player}`)
+      commuter.hasLeft = latest?.hasLeft === true && carried.length === 0
+      if (commuter.hasLeft) resolve()
+      if (commuter.hasLeft || run.over) return
+      run.cluster.after(LOOK_EVERY_MS, look)
+      if (!latest?.isActive) latest = visit(commuter)
+    }
+    look()
+  })
 }
