@@ -93,7 +93,9 @@ export class CutWriter {
   private async attempt(): Promise<Failure | undefined> {
     const { cutSaves } = this
     if (!this.wasSent) await allOver(cutSaves.map(({ member }) => member.session.queue.flushOwnSaves()))
-    const failure = await this.parts.storeLimiter.take(() => this.swap(), this.cancelled.signal)
+    const failure = await this.parts.storeLimiter.take(() => this.swap(), this.cancelled.signal, {
+      isSuccess: (failed) => !failed,
+    })
     // A driver reports a lost connection like any other error, and only a read tells an outage from a rejection.
     if (failure?.kind === 'rejection') await cutSaves[0]!.member.session.writer.inspect(cutSaves[0]!.save)
     if (failure?.kind !== 'conflict') return failure

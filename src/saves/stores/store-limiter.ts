@@ -5,11 +5,18 @@ import { onAbort } from '../../base/util/abort.js'
 export const MAX_CONCURRENT_STORE_CALLS = 64
 /** What a call counts whose store answers many of them with one statement. Any other store may serve its calls one by one. */
 const BATCHED_WEIGHT = 1 / 4
-/** If no permit is returned for this long while others wait, the present ones stop counting towards the limit. */
+/** If no permit is returned and no call succeeds for this long while others wait, the present ones stop counting towards the limit. */
 const HANG_TIMEOUT_MS = 1_000
 
 interface Permit {
   readonly weight: number
+}
+
+interface CallTraits<Result> {
+  readonly isBatched?: boolean | undefined
+  readonly isLastOfWorld?: boolean
+  /** For work that reports a failure in its result, and not by an error. */
+  readonly isSuccess?: (result: Result) => boolean
 }
 
 /**
@@ -43,14 +50,17 @@ export class StoreLimiter {
   async take<Result>(
     work: () => Promise<Result>,
     signal: AbortSignal,
-    { isBatched = false, isLastOfWorld = false } = {},
+    { isBatched, isLastOfWorld, isSuccess }: CallTraits<Result> = {},
   ): Promise<Result> {
     const permit = { weight: isBatched ? BATCHED_WEIGHT : 1 }
     if (this.load < MAX_CONCURRENT_STORE_CALLS) this.grant(permit)
     else
       await this.waitFor(permit, isLastOfWorld && this.isStopping ? this.lowPriority : this.waiting, signal)
     try {
-      return await work()
+      const result = await work()
+      // A store that works off the calls of a stall does not hang. Each further second would otherwise lengthen its queue.
+      if (!this.running.has(permit) && (isSuccess?.(result) ?? true)) this.admit()
+      return result
     } finally {
       if (this.running.delete(permit)) {
         this.load -= permit.weight

@@ -234,6 +234,7 @@ export class SaveWriter {
     return this.parts.storeLimiter.take(exchange, this.game.stopped, {
       isBatched: this.options.claim !== undefined,
       isLastOfWorld,
+      isSuccess: ({ kind }) => kind === 'done',
     })
   }
 
