@@ -272,6 +272,8 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly isDescribed?: boolean | undefined
   /** @internal Lets a login load a closed save in one call. It bypasses `read` and `write`, so no game may have wrapped them. */
   readonly claim?: ClaimSave | undefined
+  /** @internal Every call of `read` and `write` goes to a store that answers many of them with one statement. */
+  readonly isBatched?: boolean | undefined
   /** @internal The session cannot see into the state, and stores it again under the version that it has loaded. */
   readonly isOpaque?: boolean | undefined
   /** @internal Rejects with NotFoundError unless the stored save is one that this server's undo log continues. */
@@ -337,6 +339,7 @@ const NAMES: OptionNames<SessionOptions<unknown>> = {
   isLent: true,
   isDescribed: true,
   claim: true,
+  isBatched: true,
   isOpaque: true,
   isGuessed: true,
   onlyMeshStore: true,

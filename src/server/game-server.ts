@@ -319,7 +319,9 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const { description, what } = states
     const { observer } = this.#stores
     const id = 'player' in scope ? scope.player : scope.world
-    const store = stores.of(id, { from: description.from?.(id) })
+    const from = description.from?.(id)
+    const store = stores.of(id, { from })
+    const claim = claimOf(store)
     let state: State | undefined
     const inventory = inventoryOf(description, () => state, this.#rounds)
     let failedWrite: { readonly error: unknown } | undefined
@@ -331,7 +333,9 @@ export class GameServer<Player = unknown, Chunk = unknown> implements AsyncDispo
     const opening = this.node.saves.open<State>(scope, {
       ...store,
       write: withJointSave(write, jointSaveOf(store.write)),
-      claim: claimOf(store),
+      claim,
+      // Only the SQL stores can claim, and they batch. A former store may serve its calls one by one.
+      isBatched: claim !== undefined && from === undefined,
       ...tuningOf(what, description),
       isDescribed: true,
       inventory,

@@ -3,12 +3,14 @@ import { coreOf } from '../../src/node/internals.js'
 import { settingsOf } from '../../src/save-stores/creation.js'
 import { memoryHistory } from '../../src/save-stores/earlier/save-history.js'
 import { claimOf, saveStores } from '../../src/save-stores/save-stores.js'
+import type { FormerStore } from '../../src/saves/save-options.js'
+import { MAX_CONCURRENT_STORE_CALLS } from '../../src/saves/stores/store-limiter.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 
 const STORE = { place: 'database', text: '00000000-0000-4000-8000-000000000130' }
 
 /** Two servers on a database in memory that can claim. Both have admitted it. */
-async function twoServers(t: Test, tripMs = { a: 0, b: 0 }) {
+async function twoServers(t: Test, tripMs = { a: 0, b: 0 }, from?: () => FormerStore) {
   const mesh = new TestMesh({ roundTripMs: 1 })
   t.teardown(() => mesh.stop())
   const rows = new Map<string, { json: string; mark: string }>()
@@ -49,6 +51,7 @@ async function twoServers(t: Test, tripMs = { a: 0, b: 0 }) {
     mesh.startServer(server, {
       player: {
         store: storesOf(server),
+        ...(from && { from }),
         create: () => ({ bag: { 'minecraft:gem': 64 } }),
         inventory: (state) => state.bag,
       },
@@ -110,3 +113,21 @@ t.test('a restore asks for consent if a retired server had only claimed the save
     uncovered: [/server b is gone/],
   })
 })
+
+t.test(
+  'a former store of the game gets no more calls at once than any store that does not batch',
+  async (t) => {
+    const reads = { running: 0, most: 0 }
+    let answer = () => Promise.resolve()
+    const read = async () => {
+      reads.most = Math.max(reads.most, ++reads.running)
+      await answer()
+      reads.running -= 1
+      return undefined
+    }
+    const { b, mesh } = await twoServers(t, undefined, () => ({ read, write: () => {} }))
+    answer = () => mesh.after(500)
+    await mesh.passUntil(Promise.all(Array.from({ length: 200 }, (_, number) => b.logIn(`player-${number}`))))
+    t.equal(reads.most, MAX_CONCURRENT_STORE_CALLS)
+  },
+)

@@ -190,7 +190,7 @@ export class SaveWriter {
     found?: string | null | undefined
   }> {
     const { event } = await this.parts.storeLimiter.take(() => this.read(), this.game.stopped, {
-      isBatched: this.options.claim !== undefined,
+      isBatched: this.options.isBatched,
     })
     if (event.kind !== 'read') return { verdict: { kind: 'unchanged' } }
     const known = { session: this.session.id, loaded: this.loaded, sent }
@@ -232,7 +232,7 @@ export class SaveWriter {
     }
     const isLastOfWorld = isLast && 'world' in scopeOfKey(this.session.key)
     return this.parts.storeLimiter.take(exchange, this.game.stopped, {
-      isBatched: this.options.claim !== undefined,
+      isBatched: this.options.isBatched,
       isLastOfWorld,
       isSuccess: ({ kind }) => kind === 'done',
     })
