@@ -114,6 +114,7 @@ export function customSaves(driver: SaveDriver, table: string): ArchivingSaveSto
 function jointStoreOf(driver: SaveDriver): JointStore<SaveKey> {
   const store: JointStore<SaveKey> = JOINT_STORES.get(driver) ?? {
     name: PLACE,
+    mayRepeatWrites: true,
     whyUnsupported: () => (driver.swapAll ? undefined : 'the driver of its store has no swapAll()'),
     swapAll(swaps, signal) {
       const all = swaps.map(({ address, ...swap }) => ({ ...address, ...swap }))

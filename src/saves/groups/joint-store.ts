@@ -22,6 +22,8 @@ export interface JointStore<Address = unknown> {
   readonly name: string
   /** The most bytes of JSON in one call of `swapAll`, if the store has a limit of its own. */
   readonly maxBytes?: number | undefined
+  /** Set if a game's own driver makes the writes, and may try each of them several times. */
+  readonly mayRepeatWrites?: boolean
   /** Returns why this particular save cannot be part of a cut, with the remedy, or undefined if it can. */
   whyUnsupported?(address: Address): string | undefined
   /**

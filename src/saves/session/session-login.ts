@@ -25,6 +25,7 @@ import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
 import { isBehind, numberOfOpenings } from '../core/save-number.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import { requireFirstSpelling } from '../core/spellings.js'
+import { jointSaveOf } from '../groups/joint-store.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
@@ -239,14 +240,23 @@ export class SessionLogin {
   private adopt(loaded: LoadedSave): Contents {
     const { debts, state } = unwrapState(loaded.state, this.session.key)
     debts.push(...correctionsOf(loaded.returned))
-    // Only a player's save lists its logouts, and only a read shows that a game's own `write` loses saves.
-    const logsOutBlind = 'player' in scopeOfKey(this.session.key) && Boolean(this.session.game.stores?.length)
-    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark, logsOutBlind })
+    this.session.writer.handle({ kind: 'loaded', mark: loaded.mark, logsOutBlind: this.logsOutBlind() })
     this.session.inherited.adopt(loaded)
     this.session.snapshots.notes.loaded(loaded)
     const version = gameVersionOf(loaded.state)
     if (this.options.isOpaque) this.session.snapshots.version = version
     return { state, debts, version }
+  }
+
+  /**
+   * Whether the logout may do without a read. Only a player's save lists its logouts. A write that passes through the game's own code
+   * may lose saves, or be repeated, so that its error says nothing about an earlier attempt.
+   */
+  private logsOutBlind(): boolean {
+    const { game, key } = this.session
+    const store = jointSaveOf(this.options.write)?.store
+    const isDirect = store !== undefined && !store.mayRepeatWrites
+    return 'player' in scopeOfKey(key) && Boolean(game.stores?.length) && isDirect
   }
 
   /**
