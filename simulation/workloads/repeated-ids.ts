@@ -192,8 +192,17 @@ export class Mall {
     const number = partition.known(replica)
     const holdsIt = (other: Server<MeshNode>) =>
       other !== server && other.node && (coreOf(other.node).partition(name)?.known(replica) ?? 0) >= number
+    let isExcused = false
     run.onLostDisk((lost) => {
-      if (lost === server && !run.cluster.servers.some(holdsIt)) taken.least -= amount
+      if (lost !== server || run.cluster.servers.some(holdsIt)) return
+      isExcused = true
+      taken.least -= amount
+    })
+    // What a peer that was down has on its disk shows only at its next start.
+    run.onRunning((started) => {
+      if (!isExcused || !holdsIt(started)) return
+      isExcused = false
+      taken.least += amount
     })
   }
 }
