@@ -95,7 +95,7 @@ export class SaveLoader {
     private readonly scope: string,
     private readonly game: LoadingGame,
     private readonly options: Partial<
-      Pick<CheckedSaveOptions, 'acceptsRetired' | 'claim' | 'refusesPlayed'>
+      Pick<CheckedSaveOptions, 'acceptsRetired' | 'isBatched' | 'refusesPlayed'>
     > &
       Pick<
         CheckedSaveOptions,
@@ -184,7 +184,7 @@ export class SaveLoader {
     // An abort need not wait for a store that hangs, since no move follows a claim that takes effect late.
     const { signal = this.game.stopped } = this.options
     return this.parts.storeLimiter
-      .take(() => this.game.read(signal), signal, { isBatched: this.options.claim !== undefined })
+      .take(() => this.game.read(signal), signal, { isBatched: this.options.isBatched })
       .finally(() => this.requireWanted())
   }
 

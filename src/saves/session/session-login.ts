@@ -110,9 +110,7 @@ export class SessionLogin {
       const waitedMs =
         options.isLent || channel.notices.has(key) ? await this.giveLoginsPrecedence(untilMs, signal) : 0
       const store = this.claimingStore()
-      // The loader uses `claim` only to tell whether its reads are batched.
-      const ofLoader = { ...options, claim: options.isBatched ? options.claim : undefined, signal }
-      const loader = new SaveLoader(parts, channel, key, store, ofLoader, untilMs + waitedMs)
+      const loader = new SaveLoader(parts, channel, key, store, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
         // A number that arrives during the read may be that of a save which was stored after it.
         const recorded = options.onlyMeshStore ? parts.numbers.of(key) : []
