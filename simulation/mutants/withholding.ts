@@ -81,9 +81,9 @@ export const withholdingMutants: readonly Mutant[] = [
     name: 'an-outdated-save-counts-only-the-lines-of-its-owner',
     apply: (run) =>
       run.override(ScopeLineReader.prototype, 'since', (since) => {
-        return async function (this: ScopeLineReader, mark, sinceMs) {
-          const read = await since.call(this, mark, sinceMs)
-          const owner = parseMark(mark.text)!.serverId
+        return async function (this: ScopeLineReader, save) {
+          const read = await since.call(this, save)
+          const owner = parseMark(save.checkpoint.text)!.serverId
           return { ...read, lines: read.lines.filter((line: MoveLine) => line.serverId === owner) }
         }
       }),

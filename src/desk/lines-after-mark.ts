@@ -2,10 +2,11 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import type { Limit } from '../base/util/deadline.js'
 import { grouped } from '../base/util/grouped.js'
 import { parseMark } from '../durable/checkpoints/mark.js'
+import { showsUndone } from '../durable/ledger/core/crash-gaps.js'
 import { type DealLine, standingDeals } from '../durable/ledger/core/deals.js'
 import { LINE_LAG_MS, Reversals, withdrawalOf } from '../durable/ledger/core/reversals.js'
 import { serverOfRun } from '../durable/ledger/core/spans.js'
-import type { LedgerLine } from '../durable/ledger/entry.js'
+import type { LedgerGap, LedgerLine } from '../durable/ledger/entry.js'
 import { measureOffsetMs, offsetOfCopyMs, offsetOfMeshMs } from '../history/clock-offsets.js'
 import type { HistoryParts } from '../history/history-parts.js'
 import { type ReadEntry, readLines } from '../history/read-lines.js'
@@ -41,6 +42,8 @@ interface SavedCheckpoint {
   /** The lists in that save, and in the present one. */
   readonly openings?: { readonly earlier: Openings | undefined; readonly present: Openings | undefined }
   readonly visits?: Evidence['visits']
+  /** Whether sessions in other processes have had the save, so that the gap of a crash says if it concerns them. */
+  readonly isOfSession?: boolean
 }
 
 /**
@@ -108,8 +111,15 @@ export async function readAroundMark(host: HistoryParts, checkpoint: SavedCheckp
   const all = asWritten.filter((entry) => entry.type !== 'gap')
   const servers = [...new Set(all.map((line) => line.serverId))]
 
-  const gaps = entries.filter((entry) => entry.type === 'gap')
   const sinceMsOn = (serverId: string) => timeOn(serverId).earliestMs
+  const isHarmlessCrash = ({ reason, serverId, unsure = [] }: Extract<ReadEntry, LedgerGap>) => {
+    if (!checkpoint.isOfSession || reason !== 'crash') return false
+    const lines = all.filter((line) => line.serverId === serverId && line.outcome === 'durable')
+    return unsure
+      .filter((moves) => (moves.scope ?? scope) === scope && moves.untilMs >= sinceMsOn(serverId))
+      .every((moves) => moves.scope !== undefined && showsUndone(moves, lines))
+  }
+  const gaps = entries.filter((entry) => entry.type === 'gap').filter((gap) => !isHarmlessCrash(gap))
   const doubts = await doubtsAbout(
     host,
     { scope, survey, shortfalls, gaps, openings, visits, sinceMsOn },

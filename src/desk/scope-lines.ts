@@ -1,6 +1,6 @@
-import { type MarkFacts, parseMark } from '../durable/checkpoints/mark.js'
+import { parseMark } from '../durable/checkpoints/mark.js'
 import type { HistoryParts } from '../history/history-parts.js'
-import type { ScopeLines } from '../items/checkpoints/core/lacked-moves.js'
+import type { SaveToRead, ScopeLines } from '../items/checkpoints/core/lacked-moves.js'
 import { readAroundMark } from './lines-after-mark.js'
 
 /** How long each question to another server's ledger may take. */
@@ -15,17 +15,20 @@ export class ScopeLineReader {
   constructor(private readonly host: HistoryParts) {}
 
   /** See `CheckpointParts.linesSince`. */
-  since(mark: MarkFacts, sinceMs: number): Promise<ScopeLines> {
+  since(save: SaveToRead): Promise<ScopeLines> {
     const turn = this.queues.length < READINGS_AT_ONCE ? Promise.resolve() : this.queues.shift()!
-    const reading = turn.then(() => readSince(this.host, mark, sinceMs))
+    const reading = turn.then(() => readSince(this.host, save))
     this.queues.push(Promise.allSettled([reading]))
     return reading
   }
 }
 
-async function readSince(host: HistoryParts, mark: MarkFacts, sinceMs: number): Promise<ScopeLines> {
+async function readSince(
+  host: HistoryParts,
+  { checkpoint: mark, isOfSession = false, sinceMs }: SaveToRead,
+): Promise<ScopeLines> {
   const visits = [{ serverId: parseMark(mark.text)!.serverId, timeMs: sinceMs }]
-  const checkpoint = { mark: mark.text, savedAtMs: sinceMs, isDatedByOwner: true, visits }
+  const checkpoint = { mark: mark.text, savedAtMs: sinceMs, isDatedByOwner: true, visits, isOfSession }
   const { asWritten, doubts, orderOfLine } = await readAroundMark(host, checkpoint, LIMIT)
   const lines = asWritten
     .filter(({ outcome }) => outcome === 'durable' || outcome === 'compensated')

@@ -72,26 +72,26 @@ export function readReply(
 /**
  * Makes one page of the servers' answers. It takes entries from the end of each answer, so that one position for each
  * server separates this page from the next even if times repeat or a clock has stepped back. `origins` has each entry's
- * run, position and place, in the order in which the entries were taken.
+ * run and position, and what else only a store knows of it, in the order in which the entries were taken.
  */
 export function mergeLedgers(
   ledgers: readonly ServerLedger[],
   limit: number,
   before: PageCursor,
 ): Omit<MeshLedger, 'shortfalls'> & {
-  readonly origins: ReadonlyMap<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place'>>
+  readonly origins: ReadonlyMap<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place' | 'unsure'>>
 } {
   const piles = ledgers.map((ledger) => ({ ...ledger, left: ledger.entries.length }))
   const topMs = ({ entries, left }: (typeof piles)[number]) =>
     entries[left - 1]?.timeMs ?? Number.NEGATIVE_INFINITY
-  const origins = new Map<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place'>>()
+  const origins = new Map<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place' | 'unsure'>>()
   while (origins.size < limit) {
     const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
     if (pile.left === 0) break
     const entry = pile.entries[--pile.left]!
     const origin = entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
     const serverId = origin ? serverOfRun(origin.run) : pile.serverId
-    origins.set({ ...shownEntry(entry), serverId }, { origin, place: entry.place })
+    origins.set({ ...shownEntry(entry), serverId }, { origin, place: entry.place, unsure: entry.unsure })
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }

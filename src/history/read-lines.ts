@@ -9,7 +9,7 @@ import { searchAll } from './search-all.js'
 
 /** An entry with the id of the run that wrote it and its position there, unless a version before 0.6.0 wrote it. */
 export type ReadEntry = MeshLedgerEntry &
-  Pick<StoredEntry, 'place'> & { readonly run: string | undefined; readonly position: number }
+  Pick<StoredEntry, 'place' | 'unsure'> & { readonly run: string | undefined; readonly position: number }
 
 /**
  * Reads the matching entries of all ledgers and copies, oldest first, and says what is missing. It asks for no older page once it
@@ -34,9 +34,10 @@ export async function readLines(
   do {
     const { cursor, describe, ledgers } = await searchAll(core, search, readCursor(before), limit)
     const page = mergeLedgers(ledgers, search.limit, cursor)
-    const taken = [...page.origins].map(([entry, { origin, place }]) => ({
+    const taken = [...page.origins].map(([entry, { origin, place, unsure }]) => ({
       ...entry,
       ...(place && { place }),
+      ...(unsure && { unsure }),
       run: origin?.run,
       position: origin?.position ?? 0,
     }))

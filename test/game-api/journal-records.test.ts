@@ -14,6 +14,10 @@ const MARKS = [
     '84185468706c617965723a618189616d0709f50101f46261620500',
     { stage: 'open', saveNumber: { line: 'ab', number: 5 } },
   ],
+  [
+    '84185468706c617965723a61818a616d0709f501f6f4f6f681820b0800',
+    { abandoned: [{ madeMs: 11, firstMove: 8 }] },
+  ],
 ] as const
 const REQUESTS = [
   ['86185061670361648100627b7d', {}],
@@ -24,7 +28,7 @@ const tupleOf = (hex: string) => decodeTuple(Buffer.from(hex, 'hex')) as Paramet
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
 
 t.test(
-  'the stage of a session, whether it withholds its insertions, and its number are optional last fields of its mark',
+  'the stage of a session, whether it withholds, its number and the sessions abandoned for it are optional last fields of its mark',
   async (t) => {
     for (const [hex, stage] of MARKS) {
       const mark = { text: 'm', at: 7, madeMs: 9, isKept: true, kind: 'managed', ...stage } as const

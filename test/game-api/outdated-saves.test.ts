@@ -1,71 +1,11 @@
 // An outdated save of an engine is corrected by taking back only (U22).
-import t, { type Test } from 'tap'
-import { adminAccess } from '../../src/node/access/admin.js'
+import t from 'tap'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
-import { TestMesh } from '../../src/testing/test-mesh.js'
 import { copyDirectory } from '../node/changing-mesh.js'
-import { gameOf, type Json, move } from './virtual-game.js'
-
-interface Save {
-  readonly held: number
-  readonly mark?: string
-  readonly position?: number
-  readonly number?: string
-  readonly closed?: boolean
-}
-
-const scope = { player: 'bob' }
-const LIMIT = { timeoutMs: 5_000 }
-
-/** Three servers, and the steps of a game that follows the manual. */
-async function network(t: Test, options = {}) {
-  const mesh = new TestMesh()
-  t.teardown(() => mesh.stop())
-  const [a, b, c] = [await mesh.start('a'), await mesh.start('b'), await mesh.start('c')]
-  await mesh.pass(5_000)
-  const call = (node: MeshNode, operation: object) => gameOf(mesh, node).call(operation)
-
-  async function open(node: MeshNode, { held, ...stamp }: Save, more = {}): Promise<Json> {
-    for (let counted = {}; ; await mesh.pass(20)) {
-      const result = await call(node, { op: 'saves.open', scope, ...stamp, ...counted, ...options, ...more })
-      if (!result.pending) return result
-      if (result.count) counted = { held: result.count.map(({ key }: Json) => ({ key, amount: held })) }
-    }
-  }
-  async function confirm(node: MeshNode, save: Save): Promise<Save> {
-    const { closed = false, mark, position } = save
-    await call(node, { op: 'saves.confirm', session: mark, position, closed })
-    return save
-  }
-  /** Leaves the first save unconfirmed. */
-  async function load(node: MeshNode, save: Save): Promise<Save> {
-    const { corrections, error, mark, number, position } = await open(node, save)
-    if (error) throw new Error(error.message)
-    const held = corrections.reduce((sum: number, { amount }: Json) => sum + Number(amount), save.held)
-    return { held, mark, position, number }
-  }
-  async function moved(node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64): Promise<Save> {
-    const { amount, position } = await call(
-      node,
-      move(op, 'gem', wanted, { session: save.mark, by: 'player:bob' }),
-    )
-    return { ...save, position, held: save.held + Number(amount) * (op === 'take' ? 1 : -1) }
-  }
-  const login = async (node: MeshNode, save: Save) => confirm(node, await load(node, save))
-  const saved = async (node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64) =>
-    confirm(node, await moved(node, save, op, wanted))
-  const logout = (node: MeshNode, save: Save) => confirm(node, { ...save, closed: true })
-  const stock = () => mesh.pass(2_000).then(() => Number(c.storage('vault').quantity('gem')))
-  const findings = async (node: MeshNode) => {
-    const access = adminAccess(node)
-    const monitor = access.startMonitor()
-    const { health } = await mesh.passUntil(access.judgeMesh(monitor)).finally(() => monitor.stop())
-    return JSON.stringify(health.findings)
-  }
-  return { mesh, a, b, c, call, open, load, login, moved, saved, logout, stock, findings }
-}
+import { LIMIT, network, scope } from './engine-network.js'
+import { gameOf, move } from './virtual-game.js'
 
 for (const closed of [true, false])
   for (const [visit, held] of [
@@ -121,13 +61,11 @@ t.test(
 )
 
 t.test('missing lines refuse the save with their cause, and change nothing', async (t) => {
-  const { a, call, findings, login, mesh, open, saved } = await network(t)
+  const { a, call, findings, login, open, saved, withoutLedgerForAWhile } = await network(t)
   const copy = await login(a, { held: 64 })
   const newest = await saved(a, copy, 'insert')
-  mesh.crash('b')
-  await mesh.start('b')
-  await mesh.pass(60_000)
-  const cause = /server b has a gap \(crash\).*deposited 64 minecraft:gem since, which exist twice/
+  await withoutLedgerForAWhile('b')
+  const cause = /server b has a gap \(off\).*deposited 64 minecraft:gem since, which exist twice/
   t.match(await open(a, copy), { error: { code: 'SAVE_UNVERIFIABLE', message: cause } })
   t.match(await findings(a), cause)
   t.match(await call(a, move('take', 'gem', 1, { session: newest.mark })), { amount: '1' })
@@ -143,14 +81,12 @@ t.test('the moves of a session that has lost the number refuse a save from befor
 })
 
 t.test('a gap refuses a save unless that contains a later move', async (t) => {
-  const { a, login, mesh, open, saved } = await network(t)
+  const { a, login, open, saved, withoutLedgerForAWhile } = await network(t)
   const before = await login(a, { held: 64 })
-  mesh.crash('a')
-  const again = await mesh.start('a')
-  await mesh.pass(20_000)
+  const again = await withoutLedgerForAWhile('a')
   const after = await saved(again, before, 'insert', 4)
   await saved(again, after, 'insert', 10)
-  t.match(await open(again, before), { error: { message: /has a gap \(crash\)/ } })
+  t.match(await open(again, before), { error: { message: /has a gap \(off\)/ } })
   t.equal((await login(again, after)).held, 50)
 })
 
@@ -359,10 +295,7 @@ for (const isSpent of [true, false])
     if (isSpent) t.ok(a.storage('vault').tryWithdraw('gem', 64))
     const backup = await login(b, disk)
     await logout(b, await login(b, backup))
-    t.match(
-      await open(b, backup),
-      isSpent ? { error: { message: /corrected already/ } } : { corrections: [] },
-    )
+    t.match(await open(b, backup), { corrections: [], outdated: undefined })
   })
 
 t.test('the late save of a resumed session that has moved nothing is not outdated', async (t) => {

@@ -60,6 +60,15 @@ for (const kind of ['player', 'chunk'] as const)
     },
   )
 
+t.test('an older copy of a deleted save is refused after its player has begun anew everywhere', async (t) => {
+  const { goBack, mesh, until, visit, zones } = await twoSessions(t, 'player')
+  await until(zones[0]!.players.delete('eve'))
+  for (const zone of [0, 1, 2]) await visit(zone)
+  await mesh.pass(1_000)
+  await goBack()
+  await t.rejects(visit(2), OUTDATED)
+})
+
 t.test('a login that fails before its first save makes nothing look outdated', async (t) => {
   const { mesh, visit, zones } = await twoSessions(t, 'player')
   const store = zones[0]!.players.of('eve')

@@ -62,10 +62,10 @@ export const MAX_SCOPES = 131_072
  */
 export const MARK_KEPT_MS = 7 * 24 * 60 * 60 * 1000
 
-/** An operation in the journal, with the text of the mark that it follows in its first scope. */
+/** An operation in the journal, with the mark that it follows in its first scope. */
 export interface ReplayedOperation {
   readonly operation: ScopedOperation
-  readonly mark: string | undefined
+  readonly mark: Mark | undefined
   /** Its changes as they were first journalled. A later record may give the operation the keys of a rename. */
   readonly changes: readonly ScopedChange[]
 }
@@ -547,8 +547,7 @@ export class CheckpointLog {
 
   /** The record for loading a save. It also drops later marks, whose saves belong to an abandoned history. */
   loading(facts: MarkFacts): ScopeMarks {
-    const { marks, scope } = this.committing(facts)
-    return { scope, marks: marks.slice(0, 1) }
+    return { scope: facts.scope, marks: [this.asNewest(facts)] }
   }
 
   /**
@@ -556,10 +555,31 @@ export class CheckpointLog {
    * engine also loads a save that it has yet to write. For the same reason, a mark whose first save is unconfirmed stays so.
    */
   returning(facts: MarkFacts): ScopeMarks {
-    const mark = this.require(facts)
+    const mark = this.asNewest(facts)
     const { marks } = this.scopes.get(facts.scope)!
     const ended = mark.stage === 'open' ? { ...mark, stage: undefined } : mark
-    return { scope: facts.scope, marks: [...marks.slice(0, marks.indexOf(mark)), ended] }
+    return { scope: facts.scope, marks: [...marks.slice(0, marks.indexOf(this.require(facts))), ended] }
+  }
+
+  /** Returns a mark as it has to be once the later ones are dropped. That the log lacks those proves nothing, since the directory may be a copy. */
+  private asNewest(facts: MarkFacts): Mark {
+    const mark = this.require(facts)
+    const [, ...later] = this.committing(facts).marks
+    const abandoned = later.flatMap((each) => {
+      const [first] = each.saveNumber ? this.since(facts.scope, each) : []
+      return [...(first ? [{ madeMs: each.madeMs, firstMove: first.number }] : []), ...(each.abandoned ?? [])]
+    })
+    if (abandoned.length === 0) return mark
+    return { ...mark, abandoned: [...(mark.abandoned ?? []), ...abandoned].slice(-MAX_MARKS) }
+  }
+
+  /** Whether a save at this position has moves of a session that was abandoned for an earlier save. */
+  wasAbandoned(facts: MarkFacts, position: number): boolean {
+    const sessions = this.scopes.get(facts.scope)?.marks.flatMap(({ abandoned = [] }) => abandoned) ?? []
+    const isItsSession = sessions.some(
+      ({ firstMove, madeMs }) => madeMs === facts.madeMs && firstMove < position,
+    )
+    return isItsSession && !this.hasMark(facts)
   }
 
   /** The record that ends the reconciliation of a managed mark. */
@@ -569,7 +589,7 @@ export class CheckpointLog {
     // A session that has lost the save may ask again, when a mark that followed the finalisation is already the stored one.
     if (mark.kind === 'finalised' && (sparesRemoteSession || !this.remoteMark(scope)))
       return this.committing(facts)
-    return { scope, marks: [{ ...mark, kind: 'finalised' }] }
+    return { scope, marks: [{ ...this.asNewest(facts), kind: 'finalised' }] }
   }
 
   /** The record that frees the operations after a finalised or clean mark. The mark stays, because it keeps the scope fenced. */
@@ -730,7 +750,7 @@ export class CheckpointLog {
     this.replayed?.set(number, {
       operation: compact,
       changes: compact.changes,
-      mark: this.markBefore(scopes[0]!, number)?.text,
+      mark: this.markBefore(scopes[0]!, number),
     })
     this.keep({ operation: compact, journalled: undone })
   }

@@ -30,6 +30,14 @@ export type MarkTraits = Pick<Mark, 'saveNumber' | 'stage' | 'withholds'>
 /** The journal stores the position in this list, and nothing for a mark without such a session. */
 const STAGES: readonly RemoteStage[] = ['opening', 'open']
 
+/** A session of a game in another process whose mark was dropped, and whose moves were undone, because an earlier save was loaded. */
+export interface AbandonedSession {
+  /** That of its mark. */
+  readonly madeMs: number
+  /** The number of its first operation. */
+  readonly firstMove: number
+}
+
 /** A point in the history of a scope to which a save may return. */
 export interface Mark {
   readonly text: string
@@ -45,6 +53,8 @@ export interface Mark {
   readonly withholds?: true
   /** The number of the session's saves, which the ledger lines of its moves have too. */
   readonly saveNumber?: { readonly line: string; readonly number: number }
+  /** The latest `MAX_MARKS` of the sessions that had followed this mark. Their game may still write a save. */
+  readonly abandoned?: readonly AbandonedSession[]
   /** The scope's operations below this number are never undone, because an operator has settled its save. */
   readonly finalBelow?: number
   /** Whether this process made the mark, and so has seen every operation since. The journal does not record it. */
@@ -72,12 +82,12 @@ export const MARKS_RECORDS: readonly number[] = [
 
 export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
   const finalBelow = finalBelowOf(marks)
-  if (marks.some((mark) => mark.saveNumber || withholdsWithoutSession(mark))) {
+  if (marks.some((mark) => mark.saveNumber || mark.abandoned || withholdsWithoutSession(mark))) {
     const rows = marks.map((mark) => [
       ...leadingFields(mark),
       mark.stage ? STAGES.indexOf(mark.stage) : null,
       mark.withholds === true,
-      ...(mark.saveNumber ? [mark.saveNumber.line, mark.saveNumber.number] : []),
+      ...sessionFields(mark),
     ])
     return encodeMessage([MessageType.withholdingCheckpoints, scope, rows, finalBelow])
   }
@@ -92,6 +102,12 @@ export function encodeMarks({ marks, scope }: ScopeMarks): Uint8Array {
 
 function withholdsWithoutSession({ isKept, kind, stage, withholds }: Mark): boolean {
   return withholds === true && !stage && isKept && kind !== 'finalised'
+}
+
+function sessionFields({ abandoned, saveNumber }: Mark): WireValue[] {
+  const number = [saveNumber?.line ?? null, saveNumber?.number ?? null]
+  if (abandoned) return [...number, abandoned.map(({ firstMove, madeMs }) => [madeMs, firstMove])]
+  return saveNumber ? number : []
 }
 
 function leadingFields({ at, isKept, kind, madeMs, text }: Mark): WireValue[] {
@@ -121,11 +137,22 @@ function markFromWire(value: WireValue): Mark {
       stage: STAGES[expectUint(fields[5], 'checkpoints.stage', STAGES.length - 1)],
     }),
     ...(expectBoolean(fields[6] ?? false, 'checkpoints.withholds') && { withholds: true as const }),
-    ...(fields[7] !== undefined && {
+    ...((fields[7] ?? null) !== null && {
       saveNumber: {
         line: expectString(fields[7], MAX_LINE_LENGTH, 'checkpoints.line'),
         number: expectUint(fields[8], 'checkpoints.number'),
       },
     }),
+    ...(fields[9] !== undefined && {
+      abandoned: expectArray(fields[9], MAX_MARKS, 'checkpoints.abandoned').map(abandonedFromWire),
+    }),
+  }
+}
+
+function abandonedFromWire(value: WireValue): AbandonedSession {
+  const [madeMs, firstMove] = expectTuple(value, 2, 'checkpoints.abandoned')
+  return {
+    madeMs: expectUint(madeMs, 'checkpoints.abandoned.made'),
+    firstMove: expectUint(firstMove, 'checkpoints.abandoned.first_move'),
   }
 }

@@ -1,4 +1,5 @@
 import type { ReplayedOperation } from '../checkpoints/checkpoint-log.js'
+import type { JournalledMove } from '../ledger/core/crash-gaps.js'
 import type { LedgerLine } from '../ledger/entry.js'
 import { worldOfPartition } from './partitions.js'
 
@@ -26,8 +27,15 @@ export function replayedLines({ changes, mark, operation }: ReplayedOperation): 
       outcome: 'durable',
       code: undefined,
       scopes,
-      ...(isWhole && { marks: [mark] }),
+      ...(isWhole && { marks: [mark.text] }),
     })
     return [...(deposited > 0 ? [line('deposit')] : []), ...(withdrawn > 0 ? [line('withdraw')] : [])]
   })
+}
+
+/** Nothing unless a session in another process has made the operation. */
+export function replayedMoves({ changes, mark, operation }: ReplayedOperation): JournalledMove[] {
+  const { madeAtMs, number, scopes } = operation
+  if (!mark?.saveNumber) return []
+  return [{ scope: scopes[0]!, operation: number, timeMs: madeAtMs, lineCount: changes.length }]
 }

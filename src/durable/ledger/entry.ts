@@ -124,7 +124,7 @@ interface Stored {
   readonly origin?: Origin | undefined
   /** On the move of a session in another process, and on its undo. */
   readonly place?: MovePlace | undefined
-  /** On a gap, the moves whose undos may be among its lines. */
+  /** On a gap, the moves whose undos may be among its lines. That of a crash also has the moves of sessions in other processes that have no line. */
   readonly unsure?: readonly UnsureMoves[] | undefined
 }
 

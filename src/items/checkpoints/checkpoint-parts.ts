@@ -2,7 +2,6 @@ import type { JournalPosition } from '../../base/model/brand.js'
 import type { ItemHistory } from '../../base/model/items/item-history.js'
 import type { MarkJournal } from '../../durable/checkpoints/change-marks.js'
 import type { CheckpointLog } from '../../durable/checkpoints/checkpoint-log.js'
-import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { RunningTime } from '../../durable/commit/running-time.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import type { Partition } from '../../state/partition/partition.js'
@@ -11,7 +10,7 @@ import type { IdempotencyStore } from '../storage/idempotency-store.js'
 import type { LedgerRecorder } from '../storage/ledger-recorder.js'
 import type { StorageHost } from '../storage/storage-host.js'
 import type { WithdrawalDriver } from '../withdrawals/withdrawal-driver.js'
-import type { Repairs, ScopeLines } from './core/lacked-moves.js'
+import type { Repairs, SaveToRead, ScopeLines } from './core/lacked-moves.js'
 
 /** The parts of a node that undoing operations depends on. */
 export interface UndoParts {
@@ -40,7 +39,7 @@ export interface CheckpointParts extends UndoParts {
   /** The group commits of the writes that have not been handed to the journal yet. */
   readonly openGroups: () => readonly WriteGroup[]
   /** Reads the lines of the mark's scope from all ledgers, from a wall time of the mark's server on. @throws DiskError */
-  readonly linesSince: (mark: MarkFacts, sinceMs: number) => Promise<ScopeLines>
+  readonly linesSince: (save: SaveToRead) => Promise<ScopeLines>
   /** Reads the rollbacks and the restores of storages that may follow a wall time of any server. @throws DiskError */
   readonly repairsSince: (sinceMs: number) => Promise<Repairs>
   readonly itemHistory: () => ItemHistory

@@ -1,4 +1,3 @@
-import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { CheckpointParts } from './checkpoint-parts.js'
 import {
   type AbandonmentJudge,
@@ -9,13 +8,11 @@ import {
   type NetMove,
   netMoves,
   placeUndos,
+  type SaveToRead,
 } from './core/lacked-moves.js'
 
-export interface OutdatedSave {
-  readonly checkpoint: MarkFacts
+export interface OutdatedSave extends SaveToRead {
   readonly owner: string
-  /** A wall time of the owner that is no later than the save. */
-  readonly sinceMs: number
   readonly lacks: LineJudge
   readonly mayBeAbandoned: AbandonmentJudge
   /** A checkpoint stays on its server, so another one's scope of that name is a different save. */
@@ -31,9 +28,9 @@ export interface LackedLines {
 
 /** Reads the lines that an outdated save lacks from the ledgers of all servers. @throws DiskError */
 export async function readLackedLines(parts: CheckpointParts, save: OutdatedSave): Promise<LackedLines> {
-  const { checkpoint, lacks, owner, sinceMs } = save
+  const { lacks, owner, sinceMs } = save
   const matters = ({ serverId }: { readonly serverId: string }) => !save.staysOnOwner || serverId === owner
-  const read = await parts.linesSince(checkpoint, sinceMs)
+  const read = await parts.linesSince(save)
   const all = placeUndos(read.lines.filter(matters))
   const unordered = all.filter((line) => line.mayFollow && lacks(line) === undefined)
   const doubts = read.doubts.filter(matters)

@@ -73,7 +73,7 @@ function checkpointParts(core: NodeCore): CheckpointParts {
     journal: durableState,
     whenDurable: (position) => durableState.whenDurable(position),
     openGroups: () => durableState.openGroups(),
-    linesSince: (mark, sinceMs) => lines.since(mark, sinceMs),
+    linesSince: (save) => lines.since(save),
     repairsSince: (sinceMs) => readRepairs(core, sinceMs),
     itemHistory: () => core.itemHistory(),
   }

@@ -1,6 +1,4 @@
 import { SaveUnverifiableError } from '../../base/model/errors.js'
-import { remember } from '../../base/util/remember.js'
-import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
 
@@ -36,8 +34,6 @@ interface ReplacedSave {
  */
 export class OutdatedSaves {
   private readonly replacedSaves = new Map<string, ReplacedSave>()
-  /** By its mark, the number of the first move of each session that a handover of an earlier save has undone. */
-  private readonly abandoned = new Map<string, number>()
   /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
   private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
 
@@ -73,24 +69,13 @@ export class OutdatedSaves {
     return isLate || this.wasAbandoned(mark) || log.hasLaterSave(mark.checkpoint)
   }
 
-  /**
-   * Remembers the sessions that were resumed from a save, before its handover drops their marks. That the log lacks a mark proves
-   * nothing by itself, since the data directory may have been restored.
-   */
-  abandonAfter({ scope, text }: MarkFacts): void {
-    const { log } = this.parts
-    const marks = log.keptMarks(scope)
-    const later = marks.slice(marks.findIndex((mark) => mark.text === text) + 1)
-    for (const mark of later) {
-      const [first] = log.since(scope, mark)
-      if (first) remember(this.abandoned, mark.text, first.number, MAX_REMEMBERED)
-    }
-  }
-
   /** Whether the save of an engine has moves of a session whose mark this server has dropped. */
   wasAbandoned(mark: SaveMark): boolean {
-    if (mark.kind !== 'remote' || mark.hasRevision || this.parts.log.hasMark(mark.checkpoint)) return false
-    return mark.position > (this.abandoned.get(mark.checkpoint.text) ?? Number.POSITIVE_INFINITY)
+    return (
+      mark.kind === 'remote' &&
+      !mark.hasRevision &&
+      this.parts.log.wasAbandoned(mark.checkpoint, mark.position)
+    )
   }
 
   /** Whether a session has loaded and replaced this very save. */

@@ -5,10 +5,13 @@
  *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save, …logout]
  *
  * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim.
+ * The session of an engine has its checkpoint there instead, also without the scope. A server that begins another line keeps its last
+ * number of the former one in a second cell, so that the copies of a deleted save are still judged.
  * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
  */
 
 import { contentHash } from '../../base/util/content-hash.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
@@ -19,11 +22,19 @@ import type { SaveParts } from '../save-parts.js'
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
 const MAX_NUMBERED_SAVES = 500_000
 const MINUTE_MS = 60_000
+/** The length of a value that names the session of an engine. One with a logout is longer. */
+const ENGINE_FIELDS = 6
 
 /** The clean last save of a session, which may not be stored yet. */
 interface Logout {
   readonly mark: SaveMark
   readonly gameVersion: number
+}
+
+/** The session of an engine of which a save is stored. */
+export interface EngineSession extends SaveNumber {
+  /** The text of its checkpoint. */
+  readonly checkpoint: string
 }
 
 export class SaveNumbers {
@@ -32,7 +43,7 @@ export class SaveNumbers {
   constructor(private readonly parts: Pick<SaveParts, 'host' | 'logger' | 'partition' | 'runningTime'>) {}
 
   /** Call it only once a save with this number is stored. A number that is never recorded makes nothing look outdated. */
-  record(scope: string, { line, number }: SaveNumber): void {
+  record(scope: string, { line, number }: SaveNumber, checkpointOfEngine?: string): void {
     const { host, logger, partition, runningTime } = this.parts
     if (!host.isWritable) return
     const shared = partition(SHARED_PARTITION)!
@@ -47,6 +58,11 @@ export class SaveNumbers {
       this.hasWarned = true
       return
     }
+    const before = this.ownValueOf(scope)
+    if (before && numberIn(before).line !== line && namespace.entries.size < MAX_NUMBERED_SAVES) {
+      const [expiresAtMs, ...rest] = before
+      shared.own.setObject(shared.table.entry(namespace, formerKey(key)), [expiresAtMs, ...rest.slice(0, 4)])
+    }
     const expiresAtMs = Math.ceil(runningTime.nowMs()) + NUMBER_KEPT_MS
     shared.own.setObject(shared.table.entry(namespace, key), [
       expiresAtMs,
@@ -54,6 +70,7 @@ export class SaveNumbers {
       number,
       Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
       namespaceOf(shared.ownReplica.replica),
+      ...(checkpointOfEngine === undefined ? [] : [checkpointOfEngine.slice(0, -scope.length)]),
     ])
     host.groupOf(shared)
   }
@@ -75,7 +92,7 @@ export class SaveNumbers {
   /** The logout of the latest session that this server has heard of, if that has ended. */
   lastLogout(scope: string): Logout | undefined {
     const recorded = this.of(scope)
-    const [latest] = this.valuesOf(scope)
+    const [latest] = this.valuesAt(keyOf(scope))
       .filter((value) => !isBehind(numberIn(value), recorded))
       .sort((one, other) => (other[3] as number) - (one[3] as number))
     const [unnamed, gameVersion] = latest?.slice(5) ?? []
@@ -85,8 +102,23 @@ export class SaveNumbers {
 
   /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */
   of(scope: string): SaveNumber[] {
-    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
-    return this.valuesOf(scope).flatMap((value) => ((value[3] as number) > oldest ? numberIn(value) : []))
+    const key = keyOf(scope)
+    return this.unexpired([...this.valuesAt(key), ...this.valuesAt(formerKey(key))]).map(numberIn)
+  }
+
+  /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
+  rivalsOf({ scope, text }: MarkFacts, own: SaveNumber): EngineSession[] {
+    return this.unexpired(this.valuesAt(keyOf(scope)))
+      .filter((value) => value.length === ENGINE_FIELDS)
+      .map((value) => ({ ...numberIn(value), checkpoint: `${value[5]}${scope}` }))
+      .filter(
+        ({ checkpoint, line, number }) => line === own.line && number >= own.number && checkpoint !== text,
+      )
+  }
+
+  /** Whether another session has begun from the same save, and has stored one. An engine's store cannot keep two logins from doing so. */
+  hasTwin(checkpoint: MarkFacts, own: SaveNumber): boolean {
+    return this.rivalsOf(checkpoint, own).some(({ number }) => number === own.number)
   }
 
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
@@ -96,12 +128,17 @@ export class SaveNumbers {
 
   private ownValueOf(scope: string): ObjectValue | undefined {
     const own = namespaceOf(this.parts.partition(SHARED_PARTITION)!.ownReplica.replica)
-    return this.valuesOf(scope).find((value) => value[4] === own)
+    return this.valuesAt(keyOf(scope)).find((value) => value[4] === own)
   }
 
-  private valuesOf(scope: string): ObjectValue[] {
+  private unexpired(values: readonly ObjectValue[]): ObjectValue[] {
+    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
+    return values.filter((value) => (value[3] as number) > oldest)
+  }
+
+  private valuesAt(key: string): ObjectValue[] {
     const { own, table } = this.parts.partition(SHARED_PARTITION)!
-    const entry = table.findNamespace(CellKind.saveNumber, '')?.entries.get(keyOf(scope))
+    const entry = table.findNamespace(CellKind.saveNumber, '')?.entries.get(key)
     if (entry === undefined) return []
     const stored = [...table.cellsOf(entry)].map((row) => table.objectValue(row))
     return [own.pendingObject(entry), ...stored].filter((value) => value !== undefined)
@@ -115,4 +152,8 @@ function numberIn([, line, number]: ObjectValue): SaveNumber {
 /** The cell outlasts an erased player, so it must not name one. */
 function keyOf(scope: string): string {
   return Buffer.from(contentHash(scope), 'hex').toString('base64url', 0, 9)
+}
+
+function formerKey(key: string): string {
+  return `${key}.`
 }

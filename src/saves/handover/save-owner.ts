@@ -210,10 +210,7 @@ export class SaveOwner {
     const { scope } = checkpoint
     this.running.add(scope)
     try {
-      if (position !== undefined) {
-        log.requirePosition(checkpoint, position)
-        this.parts.outdated.abandonAfter(checkpoint)
-      }
+      if (position !== undefined) log.requirePosition(checkpoint, position)
       const untilMs = host.environment.clock.monotonicMs() + UNDO_BORROW_MS
       await undoToMark(this.parts, checkpoint, new Decisions('undo'), untilMs, position)
       const at = position ?? log.require(checkpoint).at
@@ -294,7 +291,6 @@ export class SaveOwner {
     if (verdict === 'send-corrections') return this.page(scope, mark, offset, asker)
     if (typeof verdict !== 'string') return verdict
 
-    if (save.kind === 'remote') outdated.abandonAfter(checkpoint)
     // This ends the session of a game in another process, in the journal and so ahead of any undo.
     if (advance) changeMarks(journal, [advance])
     if (remote && asker !== serverId) this.parts.games.oust(scope)

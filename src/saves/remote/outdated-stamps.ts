@@ -7,7 +7,6 @@ import {
   listDoubts,
   type MoveLine,
   type NetMove,
-  netMoves,
   takeBack,
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
@@ -20,6 +19,9 @@ import type { SaveNumber } from '../core/save-number.js'
 import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
+
+/** Hands a session over at its confirmed position. */
+type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
 
 /**
  * Finds and corrects the outdated saves of engines. A refusal would come too late for those, because the engine has loaded
@@ -40,33 +42,44 @@ export class OutdatedStamps {
   /**
    * Reads what the save lacks. Unless that is in doubt, it first ends the sessions that have made those moves, so that they make
    * no more, and so that their unconfirmed ones are undone exactly.
-   * @throws DiskError, and what `handOver` throws
+   * @throws DiskError, and what `end` throws
    */
-  async lackedBy(
-    save: DatedSave,
-    handOver: (session: SaveMark) => Promise<FinishedHandover | undefined>,
-  ): Promise<LackedLines> {
+  async lackedBy(save: DatedSave, end: EndSession): Promise<LackedLines> {
     const { mark, number } = save
-    const { checkpoint, owner } = mark
-    const lacks = judgeBySession({ ...mark, ...number })
-    const readLines = () =>
+    const read = () =>
       readLackedLines(this.parts, {
-        checkpoint,
-        owner,
+        checkpoint: mark.checkpoint,
+        owner: mark.owner,
         sinceMs: number.openedMs,
-        lacks,
+        lacks: judgeBySession({ ...mark, ...number }),
         mayBeAbandoned: undoneSince(number.openedMs),
+        isOfSession: true,
       })
-    const read = async () => this.withDoubtsOfSiblings(save, await readLines())
     const before = await read()
-    const sessions = this.latestSessions(checkpoint.scope, before.lines)
+    const sessions = this.latestSessions(save, before.lines)
     if (before.doubts.length > 0 || sessions.length === 0) return before
-    for (const session of sessions) {
-      if ((await handOver(session))?.state !== 'reconciled') continue
-      // The lines have its corrections too, so no save has to store them first.
-      void this.channel.ask({ step: 'release', mark: session, offset: 0 })
-    }
+    await this.endAll(sessions, end)
     return read()
+  }
+
+  /** Ends the later sessions of a save that is accepted in spite of doubts. It must not wait for a server that is away. */
+  async endReachable(save: DatedSave, lines: readonly MoveLine[], end: EndSession): Promise<void> {
+    const { linkTo, serverId } = this.parts
+    const sessions = this.latestSessions(save, lines)
+    await this.endAll(
+      sessions.filter(({ owner }) => owner === serverId || linkTo(owner)),
+      end,
+    )
+  }
+
+  /** A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. */
+  reportUnstamped(scope: string): void {
+    if (this.parts.numbers.of(scope).length === 0) return
+    this.parts.outdated.report(
+      'outdated',
+      { scope },
+      `${scope} was opened without a stamp, although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice`,
+    )
   }
 
   /**
@@ -111,28 +124,32 @@ export class OutdatedStamps {
     return { corrections, isExact: left.length === 0 }
   }
 
-  /**
-   * A session that began from the same save on another server may have been handed over before this one began. The save then
-   * has its moves that could not be undone as corrections, which no line shows.
-   */
-  private withDoubtsOfSiblings({ mark, number }: DatedSave, lacked: LackedLines): LackedLines {
-    const earlier = lacked.lines.filter(
-      ({ place, serverId, timeMs, undoes }) =>
-        serverId !== mark.owner &&
-        place!.session === number.number &&
-        Math.floor(undoes?.timeMs ?? timeMs) <= number.openedMs,
-    )
-    if (netMoves(earlier, this.parts.itemHistory()).length === 0) return lacked
-    const { serverId } = earlier[0]!
-    const message = `server ${serverId} has earlier moves for which the save may have been corrected already`
-    return { ...lacked, doubts: [...lacked.doubts, { serverId, message }] }
+  private async endAll(sessions: readonly SaveMark[], end: EndSession): Promise<void> {
+    for (const session of sessions) {
+      if ((await end(session))?.state !== 'reconciled') continue
+      // The lines have its corrections too, so no save has to store them first.
+      void this.channel.ask({ step: 'release', mark: session, offset: 0 })
+    }
   }
 
-  /** One for each server. That of this server comes from its log, which also has the moves that have no line yet. */
-  private latestSessions(scope: string, lines: readonly MoveLine[]): SaveMark[] {
-    const { log, serverId } = this.parts
-    const ordered = lines.toSorted((left, right) => left.place!.session - right.place!.session)
-    const latest = new Map(ordered.map((line) => [line.serverId, line.marks![0]!]))
+  /**
+   * One for each server. A session without a move is known only by its number. That of this server comes from its log, which also has
+   * the moves that have no line yet.
+   */
+  private latestSessions({ mark, number }: DatedSave, lines: readonly MoveLine[]): SaveMark[] {
+    const { linkTo, log, numbers, serverId } = this.parts
+    const { scope } = mark.checkpoint
+    const moved = lines.map((line) => ({
+      owner: line.serverId,
+      checkpoint: line.marks![0]!,
+      number: line.place!.session,
+    }))
+    const stored = numbers
+      .rivalsOf(mark.checkpoint, number)
+      .map((rival) => ({ ...rival, owner: parseMark(rival.checkpoint)!.serverId }))
+      .filter(({ owner }) => linkTo(owner))
+    const ordered = [...moved, ...stored].sort((left, right) => left.number - right.number)
+    const latest = new Map(ordered.map(({ checkpoint, owner }) => [owner, checkpoint]))
     if (log.hasOpenMoves(scope)) latest.set(serverId, log.newestMark(scope)!.text)
     else latest.delete(serverId)
     return [...latest].map(([owner, text]) =>

@@ -86,6 +86,11 @@ const CONFIRMING_REQUESTS = 3
 const DEPARTURE_POLL_MS = 50
 /** How many sessions each report of a game compares with the numbers of the mesh. */
 const CHECKED_PER_REPORT = 32
+/**
+ * How far the number of an engine's save rises in a handover. The owner may have resumed sessions from that save, whose numbers
+ * nobody has recorded. The handover ends them, so their late saves have to be behind.
+ */
+const HANDOVER_STEP = 1_000
 
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
@@ -350,8 +355,10 @@ export class RemoteSessions {
     const ofSession = mark?.kind === 'manual' ? undefined : mark
     // Only the first request of a claim is checked, because a later login may take the save from one that waits.
     const isChecked = ofSession && !(options.claimed && this.pendingOpens.has(key))
-    if (isChecked && isBehind(number, numbers.of(key)) && !outdated.wasReplaced(ofSession))
-      outdated.replaced(ofSession)
+    const dated = options.claimed ? undefined : datedSave(mark, number)
+    const isReplaced =
+      isBehind(number, numbers.of(key)) || (dated && numbers.hasTwin(dated.mark.checkpoint, dated.number))
+    if (isChecked && isReplaced && !outdated.wasReplaced(ofSession)) outdated.replaced(ofSession)
     const isOutdated = ofSession !== undefined && outdated.has(ofSession)
     return this.performOpen({
       ...options,
@@ -363,7 +370,7 @@ export class RemoteSessions {
       isReconciling: this.owner.isReconciling(key),
       isOutdated,
       equivalent: isOutdated ? outdated.equivalentOf(ofSession) : undefined,
-      dated: options.claimed ? undefined : datedSave(mark, number),
+      dated,
       isOwnerLinked: ofSession !== undefined && linkTo(ofSession.owner) !== undefined,
     })
   }
@@ -384,7 +391,8 @@ export class RemoteSessions {
         `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
       )
     const replaced = this.replaced.get(mark)
-    this.recordNumber(checkpoint.scope, mark)
+    this.requireNoTwin(first, mark)
+    this.recordNumber(first, mark, isClosed)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
@@ -401,14 +409,16 @@ export class RemoteSessions {
   stored(session: string, position: number): void {
     const { host, journal, log } = this.parts
     try {
-      const { checkpoint } = this.parse(session)
+      const save = this.parse(session)
+      const { checkpoint } = save
       const mark = this.requireLive(checkpoint)
       // A resumed session also withholds for the earlier ones, until its first save.
       const freesAny = position > mark.at || this.isUnsaved(checkpoint.scope, mark)
       if (!mark.withholds || stateOf(mark) !== 'open' || !freesAny) return
       host.requireWritable()
       const advance = log.advancing(checkpoint, position, 'open')
-      this.recordNumber(checkpoint.scope, mark)
+      this.requireNoTwin(save, mark)
+      this.recordNumber(save, mark, false)
       changeMarks(journal, [advance])
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
@@ -416,8 +426,18 @@ export class RemoteSessions {
   }
 
   /** The mesh hears of a session's number once its first save is stored. */
-  private recordNumber(scope: string, mark: Mark): void {
-    if (mark.saveNumber && this.isUnsaved(scope, mark)) this.parts.numbers.record(scope, mark.saveNumber)
+  private recordNumber(save: SaveMark, mark: Mark, isClosed: boolean): void {
+    const { scope, text } = save.checkpoint
+    if (!mark.saveNumber || !this.isUnsaved(scope, mark)) return
+    // A session that closes before it could move anything is no rival for one that has loaded the same save.
+    const mayMove = !isClosed || stateOf(mark) === 'open'
+    this.parts.numbers.record(scope, mark.saveNumber, mayMove && !isClaimable(save) ? text : undefined)
+  }
+
+  /** Two sessions from one save hold the same items, so the insertions of one that knows of the other must stay withheld. */
+  private requireNoTwin(save: SaveMark, { saveNumber }: Mark): void {
+    if (!isClaimable(save) && saveNumber && this.parts.numbers.hasTwin(save.checkpoint, saveNumber))
+      this.endOvertaken(save.checkpoint.scope)
   }
 
   /** Whether no save of the session is known to be stored. A resumed one is open before that, and keeps the earlier marks. */
@@ -471,17 +491,24 @@ export class RemoteSessions {
       throw new ConflictError(
         `no save of ${scope} names this session yet, so a crash could not undo its moves; save, and send saves.confirm`,
       )
-    if (isClaimable(save) || !this.isOvertaken(scope)) return
-    this.games.oust(scope)
-    throw new ScopeClosedError(
-      `the save session of ${scope} has ended: another server has stored a later one`,
+    if (!isClaimable(save) && this.isOvertaken(scope)) this.endOvertaken(scope)
+  }
+
+  /** A session that was cut off has not been handed over to the one that has replaced it. */
+  private isOvertaken(scope: string): boolean {
+    const { log, numbers } = this.parts
+    const mark = log.remoteMark(scope)
+    if (!mark?.saveNumber) return false
+    return (
+      isBehind(mark.saveNumber, numbers.of(scope)) || numbers.hasTwin({ ...mark, scope }, mark.saveNumber)
     )
   }
 
-  /** A correction finds the sessions to end by their lines, so it misses one that has moved nothing. */
-  private isOvertaken(scope: string): boolean {
-    const { log, numbers } = this.parts
-    return isBehind(log.remoteMark(scope)?.saveNumber, numbers.of(scope))
+  private endOvertaken(scope: string): never {
+    this.games.oust(scope)
+    throw new ScopeClosedError(
+      `the save session of ${scope} has ended: another server has stored a save of another session`,
+    )
   }
 
   /** @throws InvalidArgumentError */
@@ -495,6 +522,7 @@ export class RemoteSessions {
       case 'wait':
         return undefined
       case 'first-login':
+        if (!login.claimed) this.outdatedStamps.reportUnstamped(login.scope)
         return this.begin(login, { how: 'loaded', corrections: [] })
       case 'load-closed':
         return this.begin(login, loadedClosed(action.mark, login))
@@ -547,15 +575,17 @@ export class RemoteSessions {
   private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
     const { mark } = save
     const { acceptances, outdated } = this.parts
-    const loadAccepted = () => {
+    const endSession = (session: SaveMark) =>
+      this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
+        outcomes?.at(-1),
+      )
+    const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, endSession)
+    const loadAccepted = async () => {
+      // The accepted copy begins a new line, so no number would end the session that it replaces.
+      if (doubts.length > 0) await this.outdatedStamps.endReachable(save, lines, endSession)
       const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
       return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
     }
-    const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, (session) =>
-      this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
-        outcomes?.at(-1),
-      ),
-    )
     // The operator may have evened the items out, which no line of the scope shows.
     if (acceptances.coversByScope(mark.checkpoint) && acceptances.use(mark.checkpoint)) return loadAccepted()
     if (doubts.length === 0) {
@@ -602,7 +632,9 @@ export class RemoteSessions {
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
     const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
-    const saveNumber = this.numberAfter(isOutdated ? undefined : follows)
+    const followsHandover =
+      !claimed && loaded.how === 'loaded' && handedOver?.isClean === false && !loaded.lacked
+    const saveNumber = this.numberAfter(isOutdated ? undefined : follows, followsHandover ? HANDOVER_STEP : 1)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
       saveNumber,
@@ -628,8 +660,8 @@ export class RemoteSessions {
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
   }
 
-  private numberAfter(before: SaveNumber | undefined): SaveNumber {
-    if (before) return { line: before.line, number: before.number + 1 }
+  private numberAfter(before: SaveNumber | undefined, step: number): SaveNumber {
+    if (before) return { line: before.line, number: before.number + step }
     return {
       line: Buffer.from(this.parts.host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'),
       number: 1,

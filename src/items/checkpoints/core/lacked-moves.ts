@@ -17,6 +17,15 @@ export type MoveLine = StoredLine & { readonly serverId: string }
 /** A line `mayFollow` the time from which the ledgers were read, unless its mark or the clocks rule that out. */
 export type ScopeLine = MoveLine & { readonly mayFollow: boolean }
 
+/** A save from which on the lines of its scope are read. */
+export interface SaveToRead {
+  readonly checkpoint: MarkFacts
+  /** A wall time of the checkpoint's server that is no later than the save. */
+  readonly sinceMs: number
+  /** Whether a session in another process has written it. */
+  readonly isOfSession?: boolean
+}
+
 /** What the ledgers of all servers have of one scope since a time. */
 export interface ScopeLines {
   /** The lines that have changed a storage, oldest first. */

@@ -1,0 +1,100 @@
+// An engine's store has no comparison, so several sessions can begin from one save. At most one of them may bank its items (U22).
+import t from 'tap'
+import { LIMIT, network, scope } from './engine-network.js'
+import { move } from './virtual-game.js'
+
+const ENDED = { error: { code: 'SCOPE_CLOSED' } }
+
+t.test('a corrected copy ends an idle session before its own first save', async (t) => {
+  const { a, b, c, call, load, login, logout, mesh } = await network(t)
+  const copy = await logout(a, await login(a, { held: 64 }))
+  const idle = await login(b, copy)
+  await mesh.pass(2_000)
+  t.equal((await load(c, copy)).held, 64)
+  t.match(await call(b, move('insert', 'gem', 64, { session: idle.mark })), ENDED)
+})
+
+t.test('of two logins from one closed save, the one that saves later ends and is corrected', async (t) => {
+  const { a, b, c, call, confirm, load, login, logout, mesh, saved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  const [first, second] = [await load(b, disk), await load(c, disk)]
+  await saved(b, await confirm(b, first), 'insert', 40)
+  await mesh.pass(2_000)
+  t.match(await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }), ENDED)
+  t.strictSame([(await login(c, second)).held, await stock()], [24, 40])
+  t.match(await call(b, move('insert', 'gem', 24, { session: first.mark })), ENDED)
+})
+
+t.test('two logins that have both saved before they hear of each other free no insertion', async (t) => {
+  const { a, b, c, call, confirm, load, login, logout, mesh, moved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  const [first, second] = [await load(b, disk), await load(c, disk)]
+  for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
+  const banked = await moved(b, await confirm(b, first), 'insert')
+  await confirm(c, second)
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.match(await call(b, { op: 'saves.confirm', session: banked.mark, position: banked.position }), ENDED)
+  t.match(await call(c, move('insert', 'gem', 64, { session: second.mark })), ENDED)
+  t.strictSame([(await login(c, second)).held, await stock()], [64, 0])
+})
+
+t.test('a login that only passes through is no rival of the next one', async (t) => {
+  const { a, b, c, confirm, load, login, logout, mesh, saved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  const [passing, staying] = [await load(b, disk), await load(c, disk)]
+  const late = await logout(b, passing)
+  await mesh.pass(2_000)
+  await logout(c, await saved(c, await confirm(c, staying), 'insert'))
+  t.equal(await stock(), 64)
+  t.equal((await login(a, late)).held, 0)
+})
+
+for (const closed of [true, false])
+  t.test(
+    `a restarted owner knows the late ${closed ? 'closed' : 'open'} save of a resumed session`,
+    async (t) => {
+      const { a, b, c, load, login, mesh, moved, saved, stock } = await network(t)
+      const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+      const late = { ...(await moved(a, await load(a, disk), 'take')), closed }
+      await load(b, disk)
+      await mesh.pass(2_000)
+      mesh.crash('a')
+      await mesh.start('a')
+      await mesh.pass(20_000)
+      t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+    },
+  )
+
+t.test('the late logout of a resumed session is behind although its owner is away', async (t) => {
+  const { a, b, c, load, login, logout, mesh, moved, open, saved, stock } = await network(t)
+  const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+  const late = { ...(await moved(a, await load(a, disk), 'take')), closed: true }
+  await logout(b, await load(b, disk))
+  await mesh.pass(2_000)
+  mesh.crash('a')
+  await mesh.pass(60_000)
+  t.match(await open(c, late), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
+  await mesh.start('a')
+  await mesh.pass(20_000)
+  t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+})
+
+t.test('an accepted copy ends the playing session although a ledger is in doubt', async (t) => {
+  const { a, b, call, login, logout, mesh, saved, withoutLedgerForAWhile } = await network(t)
+  const copy = await logout(a, await login(a, { held: 64 }))
+  const playing = await saved(b, await login(b, copy), 'insert', 10)
+  await withoutLedgerForAWhile('c')
+  await mesh.passUntil(a.saves.acceptances.accept(scope, LIMIT))
+  t.equal((await login(a, copy)).held, 64)
+  t.match(await call(b, move('insert', 'gem', 54, { session: playing.mark })), ENDED)
+})
+
+t.test('the operator hears of a save without a stamp only if one with a stamp has been stored', async (t) => {
+  const { a, findings, load, login, logout } = await network(t)
+  await load(a, { held: 64 })
+  await logout(a, await login(a, { held: 64 }))
+  t.notMatch(await findings(a), /without a stamp/)
+  await load(a, { held: 64 })
+  t.match(await findings(a), /player:bob was opened without a stamp/)
+})
