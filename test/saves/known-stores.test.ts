@@ -304,7 +304,7 @@ t.test('the refusal of a store names the mesh that owns it', async (t) => {
     message: /because that store belongs to the mesh survival, and its mesh keeps .* no other mesh uses it/,
   })
   await t.rejects(admit(coreOf(hub).config.clusterId), { message: /another mesh of the same name/ })
-  await t.rejects(admit(undefined), { message: /because its mesh keeps them in/ })
+  await t.rejects(admit(undefined), { message: /because its mesh keeps them in.*\. Correct where it/ })
 })
 
 t.test('a backup names the copies that share an identity', async (t) => {

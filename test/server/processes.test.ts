@@ -88,7 +88,8 @@ async function checkStores(t: Test, SAVES: string, other: string) {
   const staging = await start(named('staging', { FOUND: 'true', SAVES }))
   t.match(await staging.logIn('bob'), {
     code: 'SAVE_STORE_FOREIGN',
-    message: /another mesh of the same name/,
+    message:
+      /another mesh of the same name.*emptied\. If this server has lost its data directory .*`silo-mesh release staging -d <its directory>` on one of them.*use-store/,
   })
   await staging.stop()
 

@@ -46,6 +46,7 @@ export interface StoreChoice {
 /** What a server knows without asking anybody. */
 export interface LocalFacts extends StoreMemory {
   readonly clusterId: string
+  readonly serverId: string
   /** Whether the server has the strong keys, or is about to found them. */
   readonly hasGroup: boolean
   /** Whether the server has never been part of its mesh before this start. */
@@ -137,7 +138,7 @@ function judgeChoice(
   const { choice, claimed, clusterId } = known
   const refuse = (reason: string): Verdict => ({
     kind: 'foreign',
-    refusal: refusalOfForeign(holds, store, reason, known),
+    refusal: refusalOfForeign(holds, store, reason, known, results),
   })
 
   if (!isChosen(store.identity, known)) {
@@ -179,13 +180,19 @@ function refusalOfForeign(
   { identity, place }: Identified,
   reason: string,
   known: LocalFacts,
+  { mesh }: StepResults,
 ): StoreRefusal {
   const what = holds === 'player' ? 'players' : 'chunks'
+  // A founder without peers founds a second mesh on an empty directory, and `use-store` would keep the two apart.
+  const mayBeLost = mesh === known.clusterId && known.choice === undefined
+  const firstStep = mayBeLost
+    ? `If this server has lost its data directory while others of its mesh still run, it must rejoin them: stop it, empty its directory again, give it their addresses as \`peers\`, run \`silo-mesh release ${known.serverId}\` on one of them, and start it. Otherwise correct where it keeps its saves.`
+    : 'Correct where it keeps its saves.'
   return {
     message: `this server loads no ${what} from ${place}, because ${reason}`,
     remedy: known.isRehearsal
       ? REMEDY_OF_REHEARSAL
-      : `Correct where it keeps its saves. If each server is to have ${what} of its own, as among friends who host at home, give all of them \`session: { onlyMeshStore: false }\`, and ids that name their server (docs/operations/running.md). ` +
+      : `${firstStep} If each server is to have ${what} of its own, as among friends who host at home, give all of them \`session: { onlyMeshStore: false }\`, and ids that name their server (docs/operations/running.md). ` +
         `To move the whole mesh to this store, which locks out every server that uses another, make sure that no other mesh uses it any more, and run \`silo-mesh saves use-store ${identity} --for ${what}\`.`,
   }
 }

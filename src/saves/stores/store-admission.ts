@@ -160,6 +160,7 @@ export class StoreAdmission {
     const facts = {
       ...known.memory,
       clusterId: parts.clusterId,
+      serverId: parts.serverId,
       hasGroup: parts.expectsGroup(),
       isNew: parts.isNew,
       choice: known.choiceOf(load.holds),
