@@ -16,7 +16,7 @@ export async function onClick(session: SaveSession, side: 'inventory' | 'chest',
   const chest = session.storage('guild')
   try {
     const moved = side === 'chest' ? await chest.take(item, 64, { timeoutMs: 500 }) : chest.insert(item, 64)
-    return `moved ${moved.amount}: ${moved.shortfall?.message ?? 'as asked'}`
+    return moved.shortfall ? `moved ${moved.amount}: ${moved.shortfall.message}` : `moved ${moved.amount}`
   } catch (error) {
     return `the chest cannot be used now: ${error}` // For example, the database is away.
   }

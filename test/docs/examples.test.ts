@@ -152,7 +152,7 @@ const EXPECTED: Readonly<Record<string, readonly RegExp[]>> = {
   'quickstart.ts': [/^alex has taken 8n$/m],
   'recipes.ts': [
     /^stored 64n taken 4n$/m,
-    /^moved 40: as asked$/m,
+    /^moved 40$/m,
     /^draw minecraft:emerald 40n$/m,
     /^moved 40: the storage has no more$/m,
     /^bought \{ 'minecraft:emerald': 35, 'minecraft:diamond': 1 \}$/m,

@@ -59,5 +59,8 @@ export class AnchorSearch {
 }
 
 function requirePlace(place: WorldPosition): void {
-  if (!(place instanceof WorldPosition)) throw new InvalidArgumentError('a WorldPosition expected')
+  if (!(place instanceof WorldPosition))
+    throw new InvalidArgumentError(
+      "a WorldPosition expected, such as new WorldPosition('overworld', { x: 0, y: 64, z: 0 })",
+    )
 }

@@ -97,10 +97,10 @@ t.test('a listener can look for an anchor that was just created', async (t) => {
 t.test('malformed searches are refused', async (t) => {
   const { anchors } = new RegistryMesh().server('a')
   const box = everything('overworld')
-  t.throws(
-    () => anchors.at({ worldId: 'overworld', position: { x: 0, y: 0, z: 0 } } as never),
-    InvalidArgumentError,
-  )
+  t.throws(() => anchors.at({ worldId: 'overworld', position: { x: 0, y: 0, z: 0 } } as never), {
+    code: 'INVALID_ARGUMENT',
+    message: /such as new WorldPosition\('overworld', \{ x: 0/,
+  })
   t.throws(() => anchors.inBox({ ...box, from: { x: 0.5, y: 0, z: 0 } }), InvalidArgumentError)
   t.throws(() => anchors.inBox({ ...box, worldId: '' }), InvalidArgumentError)
   for (const options of [
