@@ -7,6 +7,7 @@ import { MOVED_FILE } from '../durable/commit/copied-directory.js'
 import { findSecrets, ROTATED_NAME } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { StillDisposableError } from '../node/lifecycle/disposable.js'
+import { markOffline } from '../node/lifecycle/offline-network.js'
 import { forRestore } from '../node/lifecycle/restored-directory.js'
 import { MeshNode } from '../node/mesh-node.js'
 import { makeTemporaryDirectory, removeTree } from '../platform/temporary-directory.js'
@@ -63,7 +64,11 @@ export async function offlineOptions(
     ledger: false,
     environment: {
       ...environment,
-      network: { listen: (given) => network.listen(given), keyPair: (seed) => network.keyPair(seed), dial },
+      network: markOffline({
+        listen: (given) => network.listen(given),
+        keyPair: (seed) => network.keyPair(seed),
+        dial,
+      }),
     },
   }
 }

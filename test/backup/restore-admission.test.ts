@@ -2,10 +2,12 @@ import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { MeshNode, MeshNodeOptions } from '../../src/index.js'
+import { freePort } from '../../src/platform/free-port.js'
 import { createRealEnvironment } from '../../src/platform/real-environment.js'
 import { silo } from '../cli/harness.js'
 import { serve } from '../cli/served.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { warningsOf } from '../saves/carrier.js'
 import { until } from '../until.js'
 
 const YEAR_MS = 365 * 86_400_000
@@ -149,4 +151,28 @@ t.test('a restored server that still waits for a kept one refuses a former one',
   await start('kept', [restored])
   await until(() => restored.raft.view()?.peers.length, { is: 2 })
   t.equal(goldOf(restored), 100n)
+})
+
+t.test('servers that join a restored mesh find no difference in the settings', async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const settings = { raft: RAFT, itemNamespace: 'mygame' }
+  const [backup, dataDir] = [join(mesh.directory, 'backup'), join(mesh.directory, 'restored')]
+  const hub = await mesh.start('hub', { ...settings, found: true })
+  await hub.storages.create({ id: 'bank' }, PATIENT)
+  const served = await serve(hub)
+  t.match(await served.run(['backup', 'create', backup]), { exitCode: 0 })
+  await served.admin.close()
+  await hub.stop()
+  t.match(await silo(['backup', 'restore', backup, '--whole-mesh', '--yes', '-d', dataDir]), { exitCode: 0 })
+  const { logger, warnings } = warningsOf()
+  const port = await freePort()
+  const zone = await mesh.start('zone', { ...settings, logger, peers: [`ws://127.0.0.1:${port}`] })
+  await mesh.start('hub', {
+    ...settings,
+    dataDir,
+    listen: { host: '127.0.0.1', port },
+    peers: [zone.address],
+  })
+  await zone.ready
+  t.notMatch(warnings.join(), /must be equal/)
 })

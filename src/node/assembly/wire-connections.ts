@@ -7,6 +7,7 @@ import { Joining } from '../../mesh/membership/joining.js'
 import { Presence } from '../../mesh/membership/presence.js'
 import { Overlay } from '../../mesh/overlay/overlay.js'
 import { describeSkew, findSettingSkews, summarizeSettings } from '../config/mesh-settings.js'
+import { isOffline } from '../lifecycle/offline-network.js'
 import type { NodeCore } from '../node-core.js'
 import { createLinks } from './create-links.js'
 import { NodeSwarm } from './create-swarm.js'
@@ -88,7 +89,10 @@ export function buildPresence(core: NodeCore, opened: OpenParts): Presence {
     // A backend and the swarm offer a link to every server, and have no addresses by which to choose among them.
     hub: isPlain ? config.hub : undefined,
     secretGeneration: () => opened.ring.generation,
-    settings: summarizeSettings(config),
+    // The record of an offline node outlives it, and other servers would compare its settings with theirs.
+    settings: isOffline(environment.network)
+      ? core.directory.get(config.serverId)?.settings
+      : summarizeSettings(config),
     isNewReplica: core.start.isNewReplica,
     admission: config.observer ? 'admitted' : core.start.admission,
     onAnnounced: () => core.worldLoads.announced(),
