@@ -276,3 +276,22 @@ t.test('a stopped member gets advice on backups unless it has left a standing re
   t.match(advise(facts({ raft: undefined, b: offDuty })), [{ message: /^without b, no backup/ }])
   t.strictSame(advise(facts({ raft: undefined, b: { ...offDuty, hasStandingReport: true } })), [])
 })
+
+t.test('a founder that waits for its peers is told to start them', async (t) => {
+  const remedyOf = (reason: string) => {
+    const status = { strongProblem: `no Raft group is founded yet: ${reason}` }
+    const { findings } = judge(facts({ status, servers: [server('a')], raft: { groupId: '', peers: [] } }))
+    return findings.find(({ check }) => check === 'strong_group')?.remedy
+  }
+  t.match(remedyOf('ws://b:1 must first confirm that none exists'), /^Start the other keepers/)
+  t.match(remedyOf('b already belongs to one, whose leader has yet to add this server'), /^A leader adds/)
+})
+
+t.test('the remedy for a name in use says which name to release, and where', async (t) => {
+  const remedyOf = (by: string) => {
+    const refusals = [{ ...wrongSecret, serverId: 'b', reason: 'name-in-use', by }]
+    return judge(facts({ b: dead, refusals })).findings.find(({ check }) => check === 'links')?.remedy
+  }
+  t.match(remedyOf('local'), /lost its data directory or its key, run `silo-mesh release b`\.$/)
+  t.match(remedyOf('remote'), /`silo-mesh release a` on another server\.$/)
+})

@@ -59,6 +59,9 @@ export interface GroupGuardOptions {
 const LOOK_EVERY_MS = 250
 /** A founder that is still waiting after this time logs which peers it is waiting for. */
 const WARN_AFTER_MS = 5_000
+
+/** Ends the problem of a founder that has yet to hear from some of its peers. */
+export const AWAITS_CONFIRMATION = 'must first confirm that none exists'
 /** How long two groups know of each other before one ends: their leaders have counted their members by then. */
 const PATIENCE_MS = 1_000
 const TIMEOUT_MS = 2_000
@@ -403,7 +406,7 @@ export class GroupGuard {
     const member = [...this.advertisements].find(([, { groupId }]) => groupId !== '')
     if (member) return `${member[0]} already belongs to one, whose leader has yet to add this server`
     const unheard = this.unheard()
-    if (unheard.length > 0) return `${unheard.join(', ')} must first confirm that none exists`
+    if (unheard.length > 0) return `${unheard.join(', ')} ${AWAITS_CONFIRMATION}`
     return this.hasAnyAdvertisement
       ? 'all linked servers confirm that none exists, so it will be founded shortly'
       : 'this server has run before, and no other server has reported yet whether there is one'

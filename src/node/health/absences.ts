@@ -18,13 +18,11 @@ export const isStopped = (server: PeerFacts): boolean =>
 export const isOffDuty = (server: PeerFacts): boolean =>
   isStopped(server) && server.role === 'member' && !server.keeper && server.outOfReach === 0n
 
-const REMEDIES: Readonly<Record<LastingReason, string>> = {
+const REMEDIES: Readonly<Record<Exclude<LastingReason, 'name-in-use'>, string>> = {
   'wrong-secret':
     'Give the server that differs the mesh.key of the others, and restart it. If the address belongs to another mesh, remove it from `peers`.',
   'wrong-cluster': 'Correct `cluster_id` on the server that differs, or remove the address from `peers`.',
   'unsupported-version': 'Upgrade the older server, and remove `protocol_version` from its settings.',
-  'name-in-use':
-    'Stop the second process of that name. If the server has lost its key, run `silo-mesh release <its name>`.',
   retired: 'Restart the retired server, which then begins as a new one.',
   'old-secret':
     'Make a token with `silo-mesh invite`, and give it to `silo-mesh join -` on the refused server, or have its game call redeemInvite().',
@@ -65,7 +63,17 @@ export function refusalsOf({ refusals, servers }: HealthFacts): KnownRefusal[] {
 const awaitsRetirement = ({ by, member, reason }: KnownRefusal): boolean =>
   reason === 'name-in-use' && by !== 'remote' && member?.isDisposable === true && isAway(member)
 
-export function describeRefusal(refusal: KnownRefusal): {
+/** A name is released on a server that refuses it. */
+function remedyOfNameInUse({ by, member, serverId }: KnownRefusal, self: string): string {
+  const name = by === 'remote' ? self : serverId || member?.serverId || '<its name>'
+  const where = by === 'remote' ? ' on another server' : ''
+  return `Stop the second process of that name. If the server has lost its data directory or its key, run \`silo-mesh release ${name}\`${where}.`
+}
+
+export function describeRefusal(
+  refusal: KnownRefusal,
+  self: string,
+): {
   readonly message: string
   readonly remedy: string
 } {
@@ -77,7 +85,9 @@ export function describeRefusal(refusal: KnownRefusal): {
   const who = by === 'remote' ? `${peer} refuses this server` : `this server refuses ${peer}`
   const remedy = awaitsRetirement(refusal)
     ? `The new server is admitted once the former one of its name is retired. ${comingRetirement(peer)}`
-    : REMEDIES[reason]
+    : reason === 'name-in-use'
+      ? remedyOfNameInUse(refusal, self)
+      : REMEDIES[reason]
   return { message: `${who} (${reason}): ${detail}`, remedy }
 }
 

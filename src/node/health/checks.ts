@@ -1,6 +1,7 @@
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
+import { AWAITS_CONFIRMATION } from '../../consensus/group/group-guard.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
@@ -146,7 +147,7 @@ export const CHECKS = {
         facts.olderServers?.some(({ serverId }) => serverId === refused)
       )
         continue
-      const { message, remedy } = describeRefusal(refusal)
+      const { message, remedy } = describeRefusal(refusal, facts.status.serverId)
       yield (voters || writers || refusal.reason === 'other-restore' ? failure : warning)(message, remedy)
     }
   },
@@ -191,7 +192,9 @@ export const CHECKS = {
           ? 'See `silo-mesh raft peers` and `silo-mesh home show`.'
           : servers.some(isAway)
             ? 'Bring back the absent servers, which may have the group. Its leader then adds this server.'
-            : 'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.',
+            : status.strongProblem.endsWith(AWAITS_CONFIRMATION)
+              ? 'Start the other keepers, because a founder waits for all of its `peers`. If they run already, check those addresses, and whether a link is refused.'
+              : 'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.',
       )
     else if (raft && raft.peers.length > 0 && raft.leader === undefined) {
       const voters = raft.peers.filter(({ voter }) => voter)
