@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdir, rm } from 'node:fs/promises'
+import { createServer } from 'node:net'
 import t, { type Test } from 'tap'
 import { reportHandlers } from '../../src/admin/handlers/reports.js'
 import { serveAdmin } from '../../src/admin/serve-admin.js'
@@ -10,6 +11,7 @@ import { LEDGER_OPTIONS } from '../../src/node/config/node-options.js'
 import { readOptions } from '../../src/node/config/option-table.js'
 import { coreOf } from '../../src/node/internals.js'
 import { Rollbacks } from '../../src/node/rollback/rollbacks.js'
+import { controlPath } from '../../src/platform/control-socket.js'
 import { TestMesh } from '../../src/testing.js'
 import { Login, SaveFile, twoServers } from '../saves/player.js'
 import { udpPorts } from '../udp-ports.js'
@@ -222,4 +224,21 @@ t.test('dht says when the nodes that it was to join are silent', async (t) => {
     `127.0.0.1:${silent.address().port}`,
   ]
   t.match(await silo(words, { signal: AbortSignal.abort() }), { exitCode: 0, stderr: /no DHT node answers/ })
+})
+
+t.test('status and doctor say that a server which does not answer may be frozen', async (t) => {
+  const directory = await temporaryDirectory(t)
+  const silent = createServer((socket) => socket.on('error', () => undefined).resume())
+  await once(silent.listen(controlPath(directory)), 'listening')
+  t.teardown(() => void silent.close())
+  const [status, doctor] = await Promise.all(
+    ['status', 'doctor'].map((name) => silo([name, '-d', directory])),
+  )
+  t.match(status, { exitCode: 75, stderr: /gave no answer within \d+ ms\. Its process .* may be frozen/ })
+  t.match(doctor, { exitCode: 2, stdout: /may be frozen/ })
+})
+
+t.test('backup without a subcommand points to backup create', async (t) => {
+  t.match(await silo(['backup', '-d', 'x']), { exitCode: 64, stderr: /`silo-mesh backup create </ })
+  t.notMatch((await silo(['backup', 'restore', '--wrong'])).stderr, /backup create/)
 })

@@ -164,6 +164,10 @@ export function addBackup(
       await restoreStorage(context, path, id, options)
     },
   )
+  // This comes last, because a subcommand inherits the hint that its parent has when it is added.
+  backup.showHelpAfterError(
+    '(to make a backup, run `silo-mesh backup create <directory> -d <data directory>`; add --help for the other commands)',
+  )
 }
 
 async function restoreServers(

@@ -18,6 +18,10 @@ const TONES = { healthy: 'good', warning: 'doubtful', failure: 'bad' } as const
 const SURVEY_MS = 20_000
 const MOST_NAMED = 5
 
+/** What to do about a server whose socket takes a request and gives no answer. */
+export const REMEDY_OF_SILENCE =
+  'Its process exists, but may be frozen, blocked or still starting. Check its state with `ps`, and its log.'
+
 export function addDoctor(
   program: Command,
   context: CommandContext,
@@ -106,7 +110,7 @@ function unanswered(error: unknown): Health {
   const remedy =
     error instanceof NoNodeError
       ? 'Check the process and its log. `silo-mesh doctor` on another server shows the rest of the mesh.'
-      : 'The process exists, but is suspended, blocked or still starting. Check its state with `ps`, and its log.'
+      : REMEDY_OF_SILENCE
   return {
     verdict: 'failure',
     findings: [{ check: 'process', severity: 'failure', message: error.message, remedy }],

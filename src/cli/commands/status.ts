@@ -1,8 +1,9 @@
 import type { Command } from 'commander'
+import { OverloadedError } from '../../base/model/errors.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable } from '../../terminal/output.js'
 import { addClientOptions, ask, type CommonOptions } from './common.js'
-import { describeVerdict } from './doctor.js'
+import { describeVerdict, REMEDY_OF_SILENCE } from './doctor.js'
 
 export function addStatus(program: Command, context: CommandContext): void {
   const command = program.command('status').description('Show the status of a running server')
@@ -11,7 +12,11 @@ export function addStatus(program: Command, context: CommandContext): void {
 
 async function status(context: CommandContext, options: CommonOptions): Promise<void> {
   const { stdout, variables } = context
-  const status = await ask(context, options, 'status', {})
+  const status = await ask(context, options, 'status', {}).catch((error: unknown) => {
+    throw error instanceof OverloadedError
+      ? new OverloadedError(`${error.message}. ${REMEDY_OF_SILENCE}`)
+      : error
+  })
   const health = await ask(context, options, 'health', {}).catch((error: Error) => {
     context.stderr.write(`warning: the health is unknown: ${error.message}\n`)
     return undefined
