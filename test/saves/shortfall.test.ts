@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { ItemPage } from '../../src/index.js'
-import { lockedItems } from '../../src/items/withdrawals/locked-items.js'
+import { describeUnsaved, lockedItems } from '../../src/items/withdrawals/locked-items.js'
 import { gameOf, move } from '../game-api/virtual-game.js'
 import { Bag, carrierOnTwoServers } from './carrier.js'
 
@@ -118,4 +118,12 @@ t.test('the holders are bounded, and never have more than is out of reach', asyn
   t.match(many.message, /; 20 are with other servers$/)
   const overdrawn = lockedItems(1n, new Map(Object.entries({ 'a@1': -9, 'b@1': 10 })), reach)
   t.same(overdrawn.holders, [{ serverId: 'b', amount: 1n, state: 'stranded' }])
+})
+
+t.test('a shortfall names each cause of unsaved items once', async (t) => {
+  const withheld = 'withheld while the servers compare operation ids'
+  t.equal(describeUnsaved(5n, { deposits: 0n, unknown: 2n }), `5 are not saved yet, or ${withheld}`)
+  t.equal(describeUnsaved(5n, { deposits: 1n, unknown: 2n }), `5 are not saved yet, or ${withheld}`)
+  t.equal(describeUnsaved(5n, { deposits: 1n, unknown: 0n }), `4 are not saved yet; 1 is ${withheld}`)
+  t.equal(describeUnsaved(5n, { deposits: 5n, unknown: 2n }), `5 are ${withheld}`)
 })

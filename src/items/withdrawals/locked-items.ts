@@ -92,11 +92,11 @@ export function lockedItems(
 
 export function describeUnsaved(amount: bigint, causes: UnsavedCauses): string {
   const deposits = BigInt(lesser(causes.deposits, amount))
-  const unknown = BigInt(lesser(causes.unknown, amount - deposits))
-  const insertions = amount - deposits - unknown
-  const parts = insertions > 0n ? [`${are(insertions)} not saved yet`] : []
+  const others = amount - deposits
+  // One clause covers all causes here, because a player would read separate ones as a repetition.
+  if (others > 0n && causes.unknown > 0n) return `${are(amount)} not saved yet, or ${COMPARING}`
+  const parts = others > 0n ? [`${are(others)} not saved yet`] : []
   if (deposits > 0n) parts.push(`${are(deposits)} ${COMPARING}`)
-  if (unknown > 0n) parts.push(`${are(unknown)} not saved yet, or ${COMPARING}`)
   return parts.join('; ')
 }
 
