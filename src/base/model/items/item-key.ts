@@ -207,6 +207,11 @@ function requireKeyLength(id: string): string {
 }
 
 function checked(input: ItemKey, namespace: string): ItemKey {
+  if (typeof input === 'number' || typeof input === 'bigint') {
+    throw new InvalidArgumentError(
+      `item key: got the number ${input}, but a key is a text such as 'game:${input}'`,
+    )
+  }
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
     throw new InvalidArgumentError('an item key is a text or an object of id and components')
   }

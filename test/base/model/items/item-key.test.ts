@@ -246,7 +246,7 @@ t.test('what is no item is refused, with the cause and the place', async (t) => 
     ['{id:stone,tag:{},components:{}}', /not both/],
     [undefined, /text or an object/],
     [null, /text or an object/],
-    [5, /text or an object/],
+    [5, /got the number 5/],
     [[], /text or an object/],
     [{}, /item id: text expected/],
     [{ id: 5 }, /item id: text expected/],
@@ -314,4 +314,11 @@ t.test('arbitrary text is refused or has a canonical form', async (t) => {
     }),
     { numRuns: 2000 },
   )
+})
+
+t.test('a numeric id is refused with an example of a key', async (t) => {
+  t.throws(() => canonicalItemKey(1 as never), {
+    code: 'INVALID_ARGUMENT',
+    message: "item key: got the number 1, but a key is a text such as 'game:1'",
+  })
 })
