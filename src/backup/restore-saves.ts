@@ -65,7 +65,7 @@ export class SavesRestore {
   /** Checks all places, and changes none. @throws RefusedError */
   check(): Promise<void> {
     return this.interruptibly(async () => {
-      for (const load of this.loads) await load.check()
+      for (const load of this.loads) await load.check().catch(explainMissingDatabase)
     })
   }
 
@@ -195,4 +195,14 @@ function requireSeparatePlaces(
         `--saves ${to} is where the live games keep their saves. A rehearsal needs a place of its own`,
       )
   }
+}
+
+/** The clients of PostgreSQL and of MariaDB report a missing database in these words. */
+const MISSING_DATABASE = /database ".*" does not exist|Unknown database/
+
+function explainMissingDatabase(error: unknown): never {
+  if (!(error instanceof RefusedError && MISSING_DATABASE.test(error.message))) throw error
+  throw new RefusedError(
+    `the database that --saves names does not exist. Create it, leave it empty, and repeat the restore (${error.message})`,
+  )
 }

@@ -86,6 +86,14 @@ for (const [name, skip, open] of PLACES)
         exitCode: 77,
         stderr: /is not empty, as it holds/,
       })
+      if (name !== 'a folder') {
+        const missing = new URL(copy.flag)
+        missing.pathname += '_missing'
+        t.match(await restore([...wholeMesh, missing.href]), {
+          exitCode: 77,
+          stderr: /does not exist\. Create it/,
+        })
+      }
       const restored = await restore([...wholeMesh, copy.flag])
       // A folder's second file names the mesh that it belongs to.
       t.match(restored, {
