@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import { checkPlayerId, checkWorldId } from '../../base/model/names.js'
 
-/** The unit that a game saves and loads atomically: a world, or a player with the inventory. */
+/** The unit that a game saves and loads atomically: a chunk, or a player with the inventory. */
 export type CheckpointScope = { readonly world: string } | { readonly player: string }
 
-/** The most scopes that one operation may name. A trade between two players in a world needs three. */
+/** The most scopes that one operation may name. A trade between two players in a chunk needs three. */
 export const MAX_SCOPES_OF_OPERATION = 8
 /** The maximum length of a scope's key, in UTF-16 code units. */
 export const MAX_SCOPE_LENGTH = 7 + 128

@@ -14,7 +14,7 @@ import { undoToMark } from './undo-to-mark.js'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 
-/** A point in the history of a world or player that is about to be saved. */
+/** A point in the history of a chunk or player that is about to be saved. */
 export interface Checkpoint {
   /** Up to 250 characters. Write it into the save. */
   readonly mark: string
@@ -39,7 +39,7 @@ export interface CheckpointOptions {
 
 /** Identifies the save that the game has loaded. */
 export interface LoadedSave {
-  /** The world or the player. */
+  /** The chunk or the player. */
   readonly scope: CheckpointScope
   /** The mark that was found in the save. */
   readonly mark: string
@@ -69,7 +69,7 @@ export interface ReconcileOptions {
  * replicated, since only the server that made the operations undoes them. The ledger could not replace them,
  * because it is written after the journal and may lack the last operations before a crash.
  *
- * Use either sessions or checkpoints for a scope. A player who is saved separately from the world needs a separate
+ * Use either sessions or checkpoints for a scope. A player who is saved separately from the chunk needs a separate
  * scope, and a mark is valid only on the server that made it. A server without a `dataDir` forgets its marks when it
  * stops. One that finds that it was restored, or that a copy of it has run, discards the marks of its earlier runs,
  * and until `silo-mesh reclaim` it reports their deposits as 'items-gone'.

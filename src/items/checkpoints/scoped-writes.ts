@@ -14,7 +14,7 @@ import type { AlsoWrite } from '../withdrawals/core/withdraw-request.js'
 /** The option of every write that ties it to a save of the game. */
 export interface ScopeOption {
   /**
-   * The save that contains the game's side of the operation: the world of the chest, or the player with the
+   * The save that contains the game's side of the operation: the chunk of the chest, or the player with the
    * inventory. If a crash takes the game back to an earlier save, the operation is undone. With `node.saves`, pass
    * `session.scope`; the operation is refused with ScopeClosedError once that session has ended. With
    * `node.checkpoints`, an operation may name several scopes and is then undone or kept as a whole.

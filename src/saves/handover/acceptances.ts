@@ -42,7 +42,7 @@ interface Acceptance {
 
 /**
  * Records which saves an operator has *accepted*: they may load as they are, on any server, if nobody can reconcile
- * them. A save is identified by its *mark*, which names its player or world (the *scope*), the server that wrote it
+ * them. A save is identified by its *mark*, which names its player or chunk (the *scope*), the server that wrote it
  * (the *owner*) and the time.
  */
 export class Acceptances {
@@ -187,7 +187,7 @@ export class Acceptances {
     return this.isOfRestoredStore(mark) || this.coversByScope(mark)
   }
 
-  /** Whether an operator has accepted this save by its player or world. */
+  /** Whether an operator has accepted this save by its player or chunk. */
   coversByScope(mark: MarkFacts): boolean {
     const single = this.valid(PREFIX + mark.scope)
     return single !== undefined && (single.mark ?? mark.text) === mark.text

@@ -26,7 +26,7 @@ interface FreeingWrite {
  *
  * Normally every host has the undo within moments. Until then its position travels with each *handover*, the exchange
  * in which the next server has a save reconciled, and that server waits for it. Meanwhile no save of that player or
- * world (the *scope*) counts as closed cleanly, because such a save is opened without a handover.
+ * chunk (the *scope*) counts as closed cleanly, because such a save is opened without a handover.
  */
 export class FreedIds {
   /**

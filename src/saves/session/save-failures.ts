@@ -87,7 +87,7 @@ export class SaveFailures {
       void session.closeUnattended(new SaveStateRefusedError(session.key, error))
   }
 
-  /** Whether the last save must not be retried after this error, because the unsaved insertion would stay locked for ever. */
+  /** Whether the last save must not be retried after this error, because the unsaved insertion would stay out of reach for ever. */
   shouldAbandonLastSave(error: unknown): boolean {
     return this.session.hasUnsavedInsertions && this.judgeRefusal(error) === 'permanent'
   }

@@ -8,7 +8,7 @@ import { SessionStorage, type SessionStorageOptions } from '../inventory/session
 import type { SaveParts } from '../save-parts.js'
 import type { SessionDriver } from './session-driver.js'
 
-/** A player, chunk or world that is loaded on this server. `node.saves.open()` creates it. */
+/** A player or chunk that is loaded on this server. `node.saves.open()` creates it. */
 export class SaveSession implements AsyncDisposable {
   /** The `scope` for calls of `node.storage()` whose other side the game moves itself. `storage()` passes it by itself. */
   readonly scope: CheckpointScope

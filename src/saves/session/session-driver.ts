@@ -1,7 +1,7 @@
 /**
  * The terms of this file:
  *
- * - The *scope* is the session's player or world. While it is *fenced*, it refuses operations.
+ * - The *scope* is the session's player or chunk. While it is *fenced*, it refuses operations.
  * - A *mark* is a snapshot's position in the undo log, and its version in the store. A session that takes the save over
  *   from this one *carries* its last mark.
  * - A *deal* moves items between saves, and *ties* their sessions into a *group* until a *cut* has stored them

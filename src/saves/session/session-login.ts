@@ -190,7 +190,7 @@ export class SessionLogin {
   /**
    * Finds out whether the stored save has no mark of this server, so that nobody will ask for the undo of its moves. That
    * happens when a crash hides that a logout was stored, and another server loads the save. For as long as the player stays
-   * there, the unsaved insertions would otherwise stay locked, and no backup would be consistent.
+   * there, the unsaved insertions would otherwise stay out of reach, and no backup would be consistent.
    */
   private async checkIfSuperseded(signal: AbortSignal): Promise<void> {
     const { host, journal, log, serverId, storeLimiter } = this.parts

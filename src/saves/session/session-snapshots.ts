@@ -1,5 +1,5 @@
 /**
- * A snapshot becomes a save when it gets a *mark*, its position in the undo log of its player or world (the *scope*). A
+ * A snapshot becomes a save when it gets a *mark*, its position in the undo log of its player or chunk (the *scope*). A
  * *fenced* scope refuses operations. A *cut* stores the saves of several sessions atomically, after a *deal* has moved
  * items between them.
  */

@@ -16,7 +16,7 @@ const MAX_DRIFT_MS = 250
 
 /**
  * Maintains the fields of a player's save that an operator's restore needs: which servers have opened it, and since
- * when the ledger has all its deals. The save of a world has only its latest opening, for the sake of its number.
+ * when the ledger has all its deals. The save of a chunk has only its latest opening, for the sake of its number.
  */
 export class SupportNotes {
   private facts: SupportFacts = {}

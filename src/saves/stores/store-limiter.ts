@@ -39,7 +39,7 @@ export class StoreLimiter {
   constructor(private readonly scheduler: Scheduler) {}
 
   /**
-   * Gives the last saves of worlds low priority from now on, since only players have to wait for this server if theirs
+   * Gives the last saves of chunks low priority from now on, since only players have to wait for this server if theirs
    * is missing.
    */
   preferPlayers(): void {
