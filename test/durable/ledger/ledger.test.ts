@@ -346,6 +346,28 @@ t.test('a search reads only the blocks that may hold its lines, also after a sta
   t.equal(await search(), bytes, 'a damaged digest is built again')
 })
 
+t.test('a digest keeps the bytes of version 3, and one of version 2 is built again', async (t) => {
+  const fixture = readFileSync(join(ROOT, 'test/durable/ledger/with-digest/version-3.digest'))
+  const home = new Home()
+  await home.open()
+  home.ledger.record(line(0, { by: 'rollback:7' }))
+  await home.run(home.ledger.close())
+  const rollbacks = async () => {
+    await home.open()
+    return told(await home.all({ by: 'rollback:', loose: true, limit: 9 }))
+  }
+  const digest = () => [...home.storage.files].find(([name]) => name.endsWith('.digest'))![1].bytes
+  t.same(await rollbacks(), [0])
+  t.same(Buffer.from(digest()), fixture)
+
+  // The filter of version 2 lacks the term that finds every rollback, so it must not be trusted.
+  const former = Buffer.from(fixture).fill(0, fixture.length - 512)
+  former.writeUInt32LE(2, 4)
+  former.writeUInt32LE(crc32(former.subarray(4)), 0)
+  digest().set(former)
+  t.same(await rollbacks(), [0])
+})
+
 t.test(
   'a search by name still reports damage in its blocks, and finds names in other spellings',
   async (t) => {
