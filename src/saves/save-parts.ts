@@ -75,6 +75,8 @@ export interface SaveParts extends CheckpointParts {
   readonly sendMovesTo: (server: string) => void
   /** Sends the moves so far to all servers ahead of their round, once they are durable, because a player may turn up anywhere. */
   readonly spreadMoves: () => void
+  /** Fetches the numbers of saves that are still on their way from the servers which answer in time. */
+  readonly learnNumbers: (timeoutMs: number) => Promise<unknown>
   readonly storeLimiter: StoreLimiter
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer

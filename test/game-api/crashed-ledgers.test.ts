@@ -1,5 +1,8 @@
 // A crash refuses an engine's outdated save only if it has cost that save a line (G9).
 import t from 'tap'
+import { DiskError } from '../../src/base/model/errors.js'
+import type { ScopeLine } from '../../src/items/checkpoints/core/lacked-moves.js'
+import { placeUndos } from '../../src/items/checkpoints/core/lacked-moves.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { MeshNode } from '../../src/node/mesh-node.js'
 import { network } from './engine-network.js'
@@ -83,4 +86,41 @@ t.test("the lost line of another player's move refuses nothing", async (t) => {
   await mesh.start('a')
   await mesh.pass(20_000)
   t.equal((await login(b, copy)).held, 0)
+})
+
+for (const recovers of [false, true])
+  t.test(
+    `a snapshot while the ledger ${recovers ? 'briefly ' : ''}cannot be written hides no lost line`,
+    async (t) => {
+      const { a, b, login, mesh, open, saved } = await network(t)
+      const copy = await login(a, { held: 64 })
+      const disk = await saved(a, copy, 'insert')
+      await mesh.pass(10_000)
+      const { durableState } = coreOf(a)
+      const store = Reflect.get(durableState.ledger!, 'store')
+      store.append = () => Promise.reject(new DiskError('the file is broken'))
+      await saved(a, disk, 'take')
+      await mesh.passUntil(Reflect.get(durableState, 'snapshot').call(durableState))
+      if (recovers) Reflect.deleteProperty(store, 'append')
+      await mesh.pass(10_000)
+      mesh.crash('a')
+      await mesh.start('a')
+      await mesh.pass(20_000)
+      if (recovers) t.equal((await login(b, copy)).held, 64)
+      else
+        t.match(await open(b, copy), { error: { code: 'SAVE_UNVERIFIABLE', message: /has a gap \(off\)/ } })
+    },
+  )
+
+t.test('an undo keeps its original although a restart has given that number to another move', async (t) => {
+  const line = (session: number, timeMs: number, undoes?: object) =>
+    ({
+      serverId: 'a',
+      timeMs,
+      marks: [`m${session}`],
+      place: { line: 'l', session, operation: 6 },
+      undoes,
+    }) as unknown as ScopeLine
+  const [, undo] = placeUndos([line(4, 600), line(3, 1_200, { timeMs: 600 }), line(9, 90_000)])
+  t.equal(undo!.place!.session, 4)
 })

@@ -295,7 +295,10 @@ for (const isSpent of [true, false])
     if (isSpent) t.ok(a.storage('vault').tryWithdraw('gem', 64))
     const backup = await login(b, disk)
     await logout(b, await login(b, backup))
-    t.match(await open(b, backup), { corrections: [], outdated: undefined })
+    t.match(
+      await open(b, backup),
+      isSpent ? { error: { message: /corrected already/ } } : { corrections: [] },
+    )
   })
 
 t.test('the late save of a resumed session that has moved nothing is not outdated', async (t) => {

@@ -70,7 +70,7 @@ t.test('the late logout of a resumed session is behind although its owner is awa
   const { a, b, c, load, login, logout, mesh, moved, open, saved, stock } = await network(t)
   const disk = await saved(a, await login(a, { held: 64 }), 'insert')
   const late = { ...(await moved(a, await load(a, disk), 'take')), closed: true }
-  await logout(b, await load(b, disk))
+  await logout(b, await login(b, disk))
   await mesh.pass(2_000)
   mesh.crash('a')
   await mesh.pass(60_000)
@@ -98,3 +98,56 @@ t.test('the operator hears of a save without a stamp only if one with a stamp ha
   await load(a, { held: 64 })
   t.match(await findings(a), /player:bob was opened without a stamp/)
 })
+
+t.test('a corrected copy outnumbers a session of which its server has not heard yet', async (t) => {
+  const { a, b, load, login, logout, mesh, open } = await network(t)
+  const copy = await login(a, { held: 64 })
+  const passing = await load(b, copy)
+  await logout(b, passing)
+  const corrected = await logout(a, await login(a, copy))
+  await mesh.pass(2_000)
+  t.ok(Number(corrected.number!.split(':')[1]) > Number(passing.number!.split(':')[1]))
+  t.match(await open(b, corrected), { corrections: [], reconciliations: undefined })
+})
+
+t.test(
+  'two logins are twins although one has read the open save, and the other the closed one',
+  async (t) => {
+    const { a, b, c, call, load, login, logout, mesh, saved } = await network(t)
+    const open = await login(a, { held: 64 })
+    const early = await load(b, open)
+    await logout(c, await saved(c, await login(c, { ...open, closed: true }), 'insert'))
+    await mesh.pass(2_000)
+    t.match(await call(b, { op: 'saves.confirm', session: early.mark, position: early.position }), ENDED)
+  },
+)
+
+t.test('a login that only passes through is released although the next one has saved first', async (t) => {
+  const { a, b, c, load, login, logout, mesh } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  const passing = await load(b, disk)
+  await login(c, disk)
+  await mesh.pass(2_000)
+  await logout(b, passing)
+  t.strictSame(b.saves.unreconciled(), [])
+})
+
+for (const next of ['a', 'b', 'c'] as const)
+  for (const closed of [true, false])
+    t.test(
+      `the ${closed ? 'closed' : 'open'} save of a twin keeps its deposit on server ${next}`,
+      async (t) => {
+        const { confirm, load, login, logout, mesh, moved, ...nodes } = await network(t)
+        const { a, b, c } = nodes
+        const disk = await logout(a, await login(a, { held: 64 }))
+        const [first, second] = [await load(b, disk), await load(c, disk)]
+        for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
+        const banked = await moved(b, await confirm(b, first), 'insert')
+        await confirm(c, second)
+        mesh.heal()
+        await mesh.pass(30_000)
+        const reopened = await login(nodes[next], { ...banked, closed })
+        await mesh.pass(2_000)
+        t.strictSame([reopened.held, (await moved(nodes[next], reopened, 'take')).held], [0, 64])
+      },
+    )

@@ -88,6 +88,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
     'backup',
   ],
   simulation: [
+    'backup',
     'base',
     'state',
     'consensus',

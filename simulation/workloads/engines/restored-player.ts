@@ -47,6 +47,8 @@ export class RestoredPlayer {
   private newest: Save | undefined
   /** What a frozen game will write when it wakes. */
   private late: Save | undefined
+  /** How many sessions have been given each number. A correction repeats that of an idle session which its server cannot know of. */
+  private readonly numbers = new Map<string, number>()
   private lives = 0
   private session: AttendedSession | undefined
   private isIdle = false
@@ -113,8 +115,9 @@ export class RestoredPlayer {
     const operation = { op: 'saves.open', scope: { player: this.id }, ...stamp, ...counted, timeoutMs: 1_000 }
     this.call(lane, operation, (result) => {
       const { count, error } = result
-      if (!isDisplaced && (count || this.left !== undefined))
-        this.fail(lane, 'a save that is up to date is corrected')
+      // The ledgers decide about a twin, and must find that it lacks nothing.
+      const isJudged = this.isTwin(this.stored) ? Boolean(this.left) : this.left !== undefined
+      if (!isDisplaced && (count || isJudged)) this.fail(lane, 'a save that is up to date is corrected')
       if (error && !PASSING.has(error.code)) return this.refused(lane, error.message)
       if (result.mark !== undefined) return this.opened(lane, result)
       const next = count ? { held: count.map(({ key }) => ({ key, amount: held })) } : {}
@@ -123,7 +126,8 @@ export class RestoredPlayer {
   }
 
   private refused(lane: GameLane, message: string): void {
-    if (!this.stored.isDisplaced || !message.includes('lines are missing')) this.fail(lane, message)
+    const needsLines = this.stored.isDisplaced || this.isTwin(this.stored)
+    if (!needsLines || !message.includes('lines are missing')) this.fail(lane, message)
     if (!this.newest) {
       this.beginAnew()
       return
@@ -146,6 +150,7 @@ export class RestoredPlayer {
       return
     }
     const stamp = { mark: mark!, position: position!, number: number! }
+    this.numbers.set(sessionOf(stamp), (this.numbers.get(sessionOf(stamp)) ?? 0) + 1)
     const live = { held: held - taken, banked: banked + taken + (this.left ?? 0), stamp }
     // The moves after the newest save are undone, so the storage has what that has banked.
     const expected = this.newest?.banked ?? banked
@@ -186,6 +191,7 @@ export class RestoredPlayer {
     const operation = { op, storage: this.id, item: TRAVELLERS_ITEM, amount, session: stamp.mark }
     this.call(lane, { ...operation, ...(op === 'take' && { timeoutMs: 200 }) }, (result) => {
       const { amount: moved = '0', error, position = stamp.position } = result
+      if (error?.code === 'SCOPE_CLOSED' && this.isTwin(live)) return this.loginSoon()
       if (error && !PASSING.has(error.code)) this.fail(lane, `${op} has failed: ${error.message}`)
       const inserted = Number(moved) * (op === 'take' ? -1 : 1)
       then({ held: live.held - inserted, banked: live.banked + inserted, stamp: { ...stamp, position } })
@@ -197,9 +203,14 @@ export class RestoredPlayer {
     this.stored = save
     this.copies = [...this.copies, save].slice(-COPIES_KEPT)
     this.call(lane, { op: 'saves.confirm', session: mark, position, closed }, ({ error }) => {
+      if (error?.code === 'SCOPE_CLOSED' && this.isTwin(save)) return this.loginSoon()
       if (error) this.fail(lane, `a save cannot be confirmed: ${error.message}`)
       then()
     })
+  }
+
+  private isTwin({ stamp }: Save): boolean {
+    return stamp !== undefined && this.numbers.get(sessionOf(stamp))! > 1
   }
 
   private displace(save: Save): void {
@@ -213,6 +224,7 @@ export class RestoredPlayer {
     this.lives++
     this.stored = { held: STARTING_ITEMS, banked: 0 }
     this.copies = []
+    this.numbers.clear()
     this.newest = undefined
     this.late = undefined
     this.loginSoon()
@@ -231,4 +243,9 @@ export class RestoredPlayer {
   private fail(lane: GameLane, message: string): void {
     this.run.fail('U22', `${this.id}: ${message}`, lane.server.number)
   }
+}
+
+/** The line and the number, without the time. */
+function sessionOf({ number }: { readonly number: string }): string {
+  return number.slice(0, number.lastIndexOf(':'))
 }

@@ -100,7 +100,7 @@ export interface LedgerGap {
    * - 'damage': part of the file is unreadable.
    * - 'journal': it is unknown whether their operations became durable.
    * - 'removed': they were older than the retention period.
-   * - 'off': the server has run without a ledger.
+   * - 'off': the server has run without a ledger, or has ended while that could not be written.
    * - 'restore': the data directory is a backup or a copy, which lacks what the server wrote later.
    */
   readonly reason: 'crash' | 'overload' | 'disk' | 'damage' | 'journal' | 'removed' | 'off' | 'restore'

@@ -1,4 +1,7 @@
-/** A server that has a ledger and starts with `ledger: false` leaves a file, from which its next start with one records a gap. */
+/**
+ * A server that has a ledger and starts with `ledger: false` leaves a file, from which its next start with one records a gap. So does
+ * one whose ledger cannot be written, until that works again.
+ */
 
 import { DiskError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
@@ -38,12 +41,11 @@ export async function markOff(
   followsCrash: boolean,
 ): Promise<(() => Promise<void>) | undefined> {
   if (names.includes(OFF_MARKER) || segmentNumbers(names).length === 0) return undefined
-  const unsure = bounded([...(followsCrash ? undos.replayedUndos() : []), ...undos.undoable()])
-  const gap = { type: 'gap', timeMs: 0, reason: 'off', missing: undefined, unsure } as const
+  const unsure = [...(followsCrash ? undos.replayedUndos() : []), ...undos.undoable()]
   let retry: Timer | undefined
   const attempt = async () => {
     try {
-      await writeTextFile(disk, { directory, name: OFF_MARKER }, encodeLines([gap]))
+      await writeOffMarker(disk, directory, unsure)
       retry = undefined
     } catch (error) {
       if (!retry)
@@ -65,6 +67,16 @@ export async function markOff(
     retry?.cancel()
     retry = undefined
   }
+}
+
+/** @throws DiskError */
+export async function writeOffMarker(
+  disk: Disk,
+  directory: string,
+  unsure: readonly UnsureMoves[],
+): Promise<void> {
+  const gap = { type: 'gap', timeMs: 0, reason: 'off', missing: undefined, unsure: bounded(unsure) } as const
+  await writeTextFile(disk, { directory, name: OFF_MARKER }, encodeLines([gap]))
 }
 
 /** The moves that a save could undo while the ledger was off. A damaged marker stands for all moves. @throws DiskError */

@@ -10,7 +10,7 @@ const MAX_HOLDERS = 5
 const WHEREABOUTS: Readonly<Record<ItemHolder['state'], (server: string) => string>> = {
   away: (server) => `with server ${server}, which is away`,
   slow: (server) => `with server ${server}, which has not lent the rights in time`,
-  starting: (server) => `locked until this server, ${server}, has caught up with its peers`,
+  starting: (server) => `out of reach until this server, ${server}, has caught up with its peers`,
   stranded: (server) => `with server ${server}, which has yet to reclaim its former rights`,
 }
 

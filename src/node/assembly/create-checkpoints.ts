@@ -87,6 +87,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const acceptances = new Acceptances(registry.parts.store, environment.clock, parts, config.logger)
   const { clock } = environment
   const { disposable } = core
+  const heardServers = () => view.otherServers().filter((server) => view.isHeard(server))
   const isRejoining = watchRejoining(
     config,
     environment.disk,
@@ -107,6 +108,16 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       if (gossip.replicator.rounds?.areInUse)
         core.consistency.spreadWhenDurable(core.groupOf(durableState.partitions.shared))
     },
+    learnNumbers: (timeoutMs) =>
+      Promise.allSettled(
+        heardServers().map((from) =>
+          core.consistency.read(
+            durableState.partitions.shared,
+            { level: 'STRONG', from, timeoutMs },
+            () => undefined,
+          ),
+        ),
+      ),
     storeLimiter: new StoreLimiter(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
@@ -146,7 +157,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     askToBeWatched: () => links.processes.askToBeWatched(),
     freedIds: new FreedIds(parts),
     linkTo: (server) => gossip.linkTo(server),
-    heardServers: () => view.otherServers().filter((server) => view.isHeard(server)),
+    heardServers,
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))

@@ -7,6 +7,7 @@ import {
   listDoubts,
   type MoveLine,
   type NetMove,
+  netMoves,
   takeBack,
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
@@ -19,6 +20,8 @@ import type { SaveNumber } from '../core/save-number.js'
 import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
+
+const LEARN_NUMBERS_MS = 5_000
 
 /** Hands a session over at its confirmed position. */
 type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
@@ -46,7 +49,7 @@ export class OutdatedStamps {
    */
   async lackedBy(save: DatedSave, end: EndSession): Promise<LackedLines> {
     const { mark, number } = save
-    const read = () =>
+    const readLines = () =>
       readLackedLines(this.parts, {
         checkpoint: mark.checkpoint,
         owner: mark.owner,
@@ -55,8 +58,10 @@ export class OutdatedStamps {
         mayBeAbandoned: undoneSince(number.openedMs),
         isOfSession: true,
       })
-    const before = await read()
-    const sessions = this.latestSessions(save, before.lines)
+    const read = async () => this.withDoubtsOfSiblings(save, await readLines())
+    // The corrected session has to outnumber those that have no line too, or it would itself count as outdated.
+    const [before] = await Promise.all([read(), this.parts.learnNumbers(LEARN_NUMBERS_MS)])
+    const sessions = [...this.ownSession(save), ...this.latestSessions(save, before.lines)]
     if (before.doubts.length > 0 || sessions.length === 0) return before
     await this.endAll(sessions, end)
     return read()
@@ -64,10 +69,9 @@ export class OutdatedStamps {
 
   /** Ends the later sessions of a save that is accepted in spite of doubts. It must not wait for a server that is away. */
   async endReachable(save: DatedSave, lines: readonly MoveLine[], end: EndSession): Promise<void> {
-    const { linkTo, serverId } = this.parts
     const sessions = this.latestSessions(save, lines)
     await this.endAll(
-      sessions.filter(({ owner }) => owner === serverId || linkTo(owner)),
+      sessions.filter(({ owner }) => this.canReach(owner)),
       end,
     )
   }
@@ -122,6 +126,33 @@ export class OutdatedStamps {
       describeChange(this.parts, { ...move, amount: -move.amount, by: undefined }),
     )
     return { corrections, isExact: left.length === 0 }
+  }
+
+  /**
+   * A session that began from the same save on another server may have been handed over before this one began. The save then
+   * has its moves that could not be undone as corrections, which no line shows.
+   */
+  private withDoubtsOfSiblings({ mark, number }: DatedSave, lacked: LackedLines): LackedLines {
+    const earlier = lacked.lines.filter(
+      ({ place, serverId, timeMs, undoes }) =>
+        serverId !== mark.owner &&
+        place!.session === number.number &&
+        Math.floor(undoes?.timeMs ?? timeMs) <= number.openedMs,
+    )
+    if (netMoves(earlier, this.parts.itemHistory()).length === 0) return lacked
+    const { serverId } = earlier[0]!
+    const message = `server ${serverId} has earlier moves for which the save may have been corrected already`
+    return { ...lacked, doubts: [...lacked.doubts, { serverId, message }] }
+  }
+
+  /** The confirmation of a twin's save has been refused, so only a handover at its position keeps the moves that it contains. */
+  private ownSession({ mark, number }: DatedSave): SaveMark[] {
+    const isTwin = this.parts.numbers.hasTwin(mark.checkpoint, number)
+    return isTwin && this.canReach(mark.owner) ? [makeSaveMark({ ...mark, isClean: false })] : []
+  }
+
+  private canReach(server: string): boolean {
+    return server === this.parts.serverId || this.parts.linkTo(server) !== undefined
   }
 
   private async endAll(sessions: readonly SaveMark[], end: EndSession): Promise<void> {

@@ -86,11 +86,6 @@ const CONFIRMING_REQUESTS = 3
 const DEPARTURE_POLL_MS = 50
 /** How many sessions each report of a game compares with the numbers of the mesh. */
 const CHECKED_PER_REPORT = 32
-/**
- * How far the number of an engine's save rises in a handover. The owner may have resumed sessions from that save, whose numbers
- * nobody has recorded. The handover ends them, so their late saves have to be behind.
- */
-const HANDOVER_STEP = 1_000
 
 export interface RemoteOpenOptions {
   /** Loads a save that can never be reconciled as it is. */
@@ -391,8 +386,10 @@ export class RemoteSessions {
         `the session of ${checkpoint.scope} cannot begin until this server has reached a majority of the Raft group; try again`,
       )
     const replaced = this.replaced.get(mark)
-    this.requireNoTwin(first, mark)
-    this.recordNumber(first, mark, isClosed)
+    // A session that closes before it could move anything is no rival for one that has loaded the same save.
+    const mayMove = !isClosed || stateOf(mark) === 'open'
+    if (mayMove) this.requireNoTwin(first, mark)
+    this.recordNumber(first, mark, mayMove)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
@@ -418,7 +415,7 @@ export class RemoteSessions {
       host.requireWritable()
       const advance = log.advancing(checkpoint, position, 'open')
       this.requireNoTwin(save, mark)
-      this.recordNumber(save, mark, false)
+      this.recordNumber(save, mark, true)
       changeMarks(journal, [advance])
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
@@ -426,11 +423,9 @@ export class RemoteSessions {
   }
 
   /** The mesh hears of a session's number once its first save is stored. */
-  private recordNumber(save: SaveMark, mark: Mark, isClosed: boolean): void {
+  private recordNumber(save: SaveMark, mark: Mark, mayMove: boolean): void {
     const { scope, text } = save.checkpoint
     if (!mark.saveNumber || !this.isUnsaved(scope, mark)) return
-    // A session that closes before it could move anything is no rival for one that has loaded the same save.
-    const mayMove = !isClosed || stateOf(mark) === 'open'
     this.parts.numbers.record(scope, mark.saveNumber, mayMove && !isClaimable(save) ? text : undefined)
   }
 
@@ -632,9 +627,7 @@ export class RemoteSessions {
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
     const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
-    const followsHandover =
-      !claimed && loaded.how === 'loaded' && handedOver?.isClean === false && !loaded.lacked
-    const saveNumber = this.numberAfter(isOutdated ? undefined : follows, followsHandover ? HANDOVER_STEP : 1)
+    const saveNumber = this.numberAfter(isOutdated ? undefined : follows)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
       saveNumber,
@@ -660,8 +653,8 @@ export class RemoteSessions {
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
   }
 
-  private numberAfter(before: SaveNumber | undefined, step: number): SaveNumber {
-    if (before) return { line: before.line, number: before.number + step }
+  private numberAfter(before: SaveNumber | undefined): SaveNumber {
+    if (before) return { line: before.line, number: before.number + 1 }
     return {
       line: Buffer.from(this.parts.host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'),
       number: 1,

@@ -5,7 +5,7 @@
 
 import { grouped } from '../../../base/util/grouped.js'
 import type { StoredLine } from '../entry.js'
-import { LINE_LAG_MS } from './reversals.js'
+import { isLineOf, LINE_LAG_MS } from './reversals.js'
 import { joined, type UnsureMoves } from './unsure.js'
 
 /** A move of such a session, as the journal has it. */
@@ -23,9 +23,10 @@ export function movesWithoutLines(
 ): UnsureMoves[] {
   const originals = written.filter(({ place, undoes }) => place && !undoes)
   const linesOf = grouped(originals, ({ place, scopes }) => `${place!.operation} ${scopes![0]}`)
-  const lost = moves.filter(
-    ({ lineCount, operation, scope }) => (linesOf.get(`${operation} ${scope}`)?.length ?? 0) < lineCount,
-  )
+  const lost = moves.filter(({ lineCount, operation, scope, timeMs }) => {
+    const lines = linesOf.get(`${operation} ${scope}`) ?? []
+    return lines.filter((line) => isLineOf(line, timeMs)).length < lineCount
+  })
   return [...grouped(lost, ({ scope }) => scope)].map(([scope, ofScope]) =>
     ofScope
       .map(({ timeMs }): UnsureMoves => ({ scope, sinceMs: timeMs, untilMs: timeMs }))

@@ -3,6 +3,11 @@ import type { LedgerLine, StoredLine } from '../entry.js'
 /** How much later than its entry in the undo log an operation's line may be dated. */
 export const LINE_LAG_MS = 1_000
 
+/** Whether a line can be that of an operation which the undo log has at this time. */
+export function isLineOf({ timeMs }: Pick<LedgerLine, 'timeMs'>, madeAtMs: number): boolean {
+  return madeAtMs <= timeMs && timeMs <= madeAtMs + LINE_LAG_MS
+}
+
 const UNDO_BY = 'undo:'
 
 /** What a reversal takes over from its original. */

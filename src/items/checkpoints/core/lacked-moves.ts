@@ -5,7 +5,9 @@
 
 import type { ItemHistory } from '../../../base/model/items/item-history.js'
 import { firstFew } from '../../../base/util/first-few.js'
+import { grouped } from '../../../base/util/grouped.js'
 import { type MarkFacts, parseMark } from '../../../durable/checkpoints/mark.js'
+import { isLineOf } from '../../../durable/ledger/core/reversals.js'
 import type { StoredLine } from '../../../durable/ledger/entry.js'
 
 /** A game has to count each kind, so the deposits of further ones are left to the operator. */
@@ -80,11 +82,14 @@ interface SessionSave {
  */
 export function placeUndos(lines: readonly ScopeLine[]): ScopeLine[] {
   const idOf = ({ place, serverId }: MoveLine) => `${serverId} ${place!.line} ${place!.operation}`
-  const originals = new Map(
-    lines.filter(({ place, undoes }) => place && !undoes).map((line) => [idOf(line), line]),
+  const moves = grouped(
+    lines.filter(({ place, undoes }) => place && !undoes),
+    idOf,
   )
   return lines.map((line) => {
-    const original = line.undoes && line.place && originals.get(idOf(line))
+    const { place, undoes } = line
+    // A restart can give the number of an operation that was undone to another one.
+    const original = undoes && place && moves.get(idOf(line))?.find((move) => isLineOf(move, undoes.timeMs))
     return original ? { ...line, marks: original.marks!, place: original.place } : line
   })
 }
