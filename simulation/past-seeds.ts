@@ -213,6 +213,8 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [109676061327360, 'take-overs+lost', 'a disk is about to be lost while its held writes are being numbered'],
   [33573438455808, 'claimed-saves+lost', 'a player of a lost server would stay away'],
   [20876043124736, 'repeated-ids+lost', 'a silent server loses a take outside sessions with its disk'],
+  [40, 'engines', 'a write is made in the last moment of the wait for convergence'],
+  [14, 'engines', 'a correction gets the number of an idle session on a server whose clock is far off'],
   [221, 'repeated-ids+lost', 'a provisional withdrawal is compensated, and its server loses its disk'],
   [56, 'repeated-ids+lost', 'an unsaved compensation has the id of a saved withdrawal'],
 ]

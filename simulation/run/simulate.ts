@@ -93,6 +93,7 @@ const SETTLE_MS = 30_000
 
 /** The agreement must last this long. */
 const STABLE_MS = 2_000
+const IN_FLIGHT_MS = 1_000
 
 /**
  * Safety phase: anything may fail. Liveness phase: a core is healed and must converge. At the end all servers are
@@ -183,15 +184,21 @@ async function converge(
   const agreement = new Agreement(run, WORKLOADS.get(run.options.workload)?.rest !== undefined)
   // Own writes that wait for a number are not visible yet, so the agreement must last for a while.
   let agreedUs: number | undefined
-  await observed(run, run.options.livenessMs, () => {
+  let lastAgreedUs = Number.NEGATIVE_INFINITY
+  const hasConverged = () => {
     meet(run, acquaintances)
     reason = acquaintances
       .groups(servers)
       .map((group) => agreement.whyNot(group))
       .find((found) => found !== undefined)
     agreedUs = reason === undefined && isQuiet() ? (agreedUs ?? run.nowUs) : undefined
+    if (reason === undefined) lastAgreedUs = run.nowUs
     return agreedUs !== undefined && run.nowUs - agreedUs >= STABLE_MS * 1000
-  })
+  }
+  await observed(run, run.options.livenessMs, hasConverged)
+  // A run with games in other processes is never quiet, so its limit can fall on a write that has only just been made.
+  if (reason !== undefined && run.nowUs - lastAgreedUs <= IN_FLIGHT_MS * 1000)
+    await observed(run, STABLE_MS, () => hasConverged() || reason === undefined)
   if (reason !== undefined) {
     run.fail('C2', `${who} has not converged within ${run.options.livenessMs} ms: ${reason}`, undefined)
   }
