@@ -6,6 +6,8 @@ import { shellWord } from '../../base/util/shell-word.js'
 import { CONFIG_NAME } from '../../data-directory/config-file.js'
 import { plain } from '../../terminal/visible.js'
 
+const ONLY_ONE_SERVER =
+  'this has restored one server and no saves; if all servers are lost, empty the directory and restore with --whole-mesh and --saves instead'
 const END_FORMER_MESH =
   'stop all former servers and the supervisors that would restart them, and empty their data directories, but none that you have restored'
 const ONLY_FOR_REHEARSAL =
@@ -26,7 +28,12 @@ export function nextSteps(
   const up = hasConfig
     ? run('up', `or start the ${game} that embeds it`)
     : `start the ${game} as the server ${plain(manifest.server_id)}, with the data directory ${shellWord(dataDir)}`
-  if (!hasGroup) return [up, run('reclaim', 'once it is linked, if the original directory is gone for good')]
+  if (!hasGroup)
+    return [
+      up,
+      run('reclaim', 'once it is linked, if the original directory is gone for good'),
+      ...(manifest.saves ? [ONLY_ONE_SERVER] : []),
+    ]
   const { saves } = manifest
   const hasSaves = saves !== undefined && backup !== undefined
   const load = hasSaves && !targets ? stepsByHand(backup, saves) : []
