@@ -34,7 +34,7 @@ async function readSince(
     .filter(({ outcome }) => outcome === 'durable' || outcome === 'compensated')
     .map((line) => {
       const { follows, isGuess } = orderOfLine(line)
-      return { ...line, mayFollow: follows || isGuess }
+      return { ...line, mayFollow: follows || isGuess, mayPrecede: !follows || isGuess }
     })
   return {
     lines: lines.sort((left, right) => left.timeMs - right.timeMs),

@@ -1,5 +1,6 @@
 // An engine's store has no comparison, so several sessions can begin from one save. At most one of them may bank its items (U22).
 import t from 'tap'
+import { coreOf } from '../../src/node/internals.js'
 import { LIMIT, network, scope } from './engine-network.js'
 import { move } from './virtual-game.js'
 
@@ -66,19 +67,23 @@ for (const closed of [true, false])
     },
   )
 
-t.test('the late logout of a resumed session is behind although its owner is away', async (t) => {
-  const { a, b, c, load, login, logout, mesh, moved, open, saved, stock } = await network(t)
-  const disk = await saved(a, await login(a, { held: 64 }), 'insert')
-  const late = { ...(await moved(a, await load(a, disk), 'take')), closed: true }
-  await logout(b, await login(b, disk))
-  await mesh.pass(2_000)
-  mesh.crash('a')
-  await mesh.pass(60_000)
-  t.match(await open(c, late), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
-  await mesh.start('a')
-  await mesh.pass(20_000)
-  t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
-})
+for (const passes of [true, false])
+  t.test(
+    `the late logout of a resumed session waits for its owner after a ${passes ? 'passing' : 'longer'} visit`,
+    async (t) => {
+      const { a, b, c, load, login, logout, mesh, moved, open, saved, stock } = await network(t)
+      const disk = await saved(a, await login(a, { held: 64 }), 'insert')
+      const late = { ...(await moved(a, await load(a, disk), 'take')), closed: true }
+      await logout(b, await (passes ? load : login)(b, disk))
+      await mesh.pass(2_000)
+      mesh.crash('a')
+      await mesh.pass(60_000)
+      t.match(await open(c, late), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
+      await mesh.start('a')
+      await mesh.pass(20_000)
+      t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+    },
+  )
 
 t.test('an accepted copy ends the playing session although a ledger is in doubt', async (t) => {
   const { a, b, call, login, logout, mesh, saved, withoutLedgerForAWhile } = await network(t)
@@ -151,3 +156,57 @@ for (const next of ['a', 'b', 'c'] as const)
         t.strictSame([reopened.held, (await moved(nodes[next], reopened, 'take')).held], [0, 64])
       },
     )
+
+for (const closed of [true, false])
+  t.test(
+    `the late ${closed ? 'closed' : 'open'} save of a session that was resumed twice is corrected`,
+    async (t) => {
+      const { a, b, c, load, login, logout, mesh, saved, stock } = await network(t)
+      const disk = await login(a, { held: 64 })
+      const late = { ...(await load(a, await load(a, disk))), closed }
+      await logout(b, await saved(b, await login(b, disk), 'insert'))
+      await mesh.pass(2_000)
+      t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
+    },
+  )
+
+t.test('a twin frees no insertion once the other one has gone on to its next session', async (t) => {
+  const { a, b, c, call, confirm, load, login, logout, mesh, moved } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  const [first, second] = [await load(b, disk), await load(c, disk)]
+  for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
+  const banked = await moved(b, await confirm(b, first), 'insert')
+  await login(c, await confirm(c, second))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.match(await call(b, { op: 'saves.confirm', session: banked.mark, position: banked.position }), ENDED)
+})
+
+t.test("a twin's save is corrected although the other one had moved before it began", async (t) => {
+  const { a, b, c, load, login, logout, mesh, saved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  for (const other of 'ab') mesh.cut(other, 'c')
+  await saved(b, await login(b, disk), 'insert')
+  await mesh.pass(60_000)
+  const second = await load(c, disk)
+  mesh.heal()
+  await mesh.pass(60_000)
+  t.strictSame([(await login(c, second)).held, await stock()], [0, 64])
+})
+
+t.test(
+  "a deposit that a handover has corrected is not taken again, although its server's clock is ahead",
+  async (t) => {
+    const { a, b, load, login, logout, mesh, moved, open } = await network(t, { withholdUnsaved: false })
+    const { clock } = coreOf(a).environment
+    const wallMs = clock.wallMs.bind(clock)
+    clock.wallMs = () => wallMs() + 10_000
+    await mesh.pass(3_000)
+    const disk = await login(a, { held: 128 })
+    await moved(a, await load(a, disk), 'insert')
+    t.ok(a.storage('vault').tryWithdraw('gem', 64))
+    const backup = await login(b, disk)
+    await logout(b, await login(b, backup))
+    t.match(await open(b, backup), { error: { message: /corrected already/ } })
+  },
+)

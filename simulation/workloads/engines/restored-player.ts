@@ -126,7 +126,8 @@ export class RestoredPlayer {
   }
 
   private refused(lane: GameLane, message: string): void {
-    const needsLines = this.stored.isDisplaced || this.isTwin(this.stored)
+    const needsLines =
+      this.stored.isDisplaced || (this.isTwin(this.stored) && !message.includes('corrected already'))
     if (!needsLines || !message.includes('lines are missing')) this.fail(lane, message)
     if (!this.newest) {
       this.beginAnew()
@@ -150,7 +151,9 @@ export class RestoredPlayer {
       return
     }
     const stamp = { mark: mark!, position: position!, number: number! }
-    this.numbers.set(sessionOf(stamp), (this.numbers.get(sessionOf(stamp)) ?? 0) + 1)
+    // A resumed session may continue the number of its own save.
+    if (!this.stored.stamp || isDisplaced || sessionOf(this.stored.stamp) !== sessionOf(stamp))
+      this.numbers.set(sessionOf(stamp), (this.numbers.get(sessionOf(stamp)) ?? 0) + 1)
     const live = { held: held - taken, banked: banked + taken + (this.left ?? 0), stamp }
     // The moves after the newest save are undone, so the storage has what that has banked.
     const expected = this.newest?.banked ?? banked

@@ -4,11 +4,11 @@ import {
   type Doubt,
   doubtsOfRepairs,
   type LineJudge,
-  type MoveLine,
   type NetMove,
   netMoves,
   placeUndos,
   type SaveToRead,
+  type ScopeLine,
 } from './core/lacked-moves.js'
 
 export interface OutdatedSave extends SaveToRead {
@@ -20,7 +20,7 @@ export interface OutdatedSave extends SaveToRead {
 }
 
 export interface LackedLines {
-  readonly lines: readonly MoveLine[]
+  readonly lines: readonly ScopeLine[]
   readonly moves: readonly NetMove[]
   /** Unless it is empty, the save must not be corrected, since a missing take would make it give up too much. */
   readonly doubts: readonly Doubt[]

@@ -5,7 +5,7 @@
  *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save, …logout]
  *
  * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim.
- * The session of an engine has its checkpoint there instead, also without the scope. A server that begins another line keeps its last
+ * The session of an engine has its `EngineRole` there instead. A server that begins another line keeps its last
  * number of the former one in a second cell, so that the copies of a deleted save are still judged.
  * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
  */
@@ -24,6 +24,7 @@ const MAX_NUMBERED_SAVES = 500_000
 const MINUTE_MS = 60_000
 /** The length of a value that names the session of an engine. One with a logout is longer. */
 const ENGINE_FIELDS = 6
+const ENDED = 'ended:'
 
 /** The clean last save of a session, which may not be stored yet. */
 interface Logout {
@@ -37,13 +38,19 @@ export interface EngineSession extends SaveNumber {
   readonly checkpoint: string
 }
 
+/**
+ * A session that may move items is named by its checkpoint, without the scope. One that has closed before it could is no rival of
+ * any other, but its handover has ended those which the former owner had resumed, so it names that server after a prefix.
+ */
+type EngineRole = { readonly checkpoint: string } | { readonly ended: string }
+
 export class SaveNumbers {
   private hasWarned = false
 
   constructor(private readonly parts: Pick<SaveParts, 'host' | 'logger' | 'partition' | 'runningTime'>) {}
 
   /** Call it only once a save with this number is stored. A number that is never recorded makes nothing look outdated. */
-  record(scope: string, { line, number }: SaveNumber, checkpointOfEngine?: string): void {
+  record(scope: string, { line, number }: SaveNumber, role?: EngineRole): void {
     const { host, logger, partition, runningTime } = this.parts
     if (!host.isWritable) return
     const shared = partition(SHARED_PARTITION)!
@@ -70,7 +77,7 @@ export class SaveNumbers {
       number,
       Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
       namespaceOf(shared.ownReplica.replica),
-      ...(checkpointOfEngine === undefined ? [] : [checkpointOfEngine.slice(0, -scope.length)]),
+      ...(role ? ['ended' in role ? ENDED + role.ended : role.checkpoint.slice(0, -scope.length)] : []),
     ])
     host.groupOf(shared)
   }
@@ -109,7 +116,7 @@ export class SaveNumbers {
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
   rivalsOf({ scope, text }: MarkFacts, own: SaveNumber): EngineSession[] {
     return this.unexpired(this.valuesAt(keyOf(scope)))
-      .filter((value) => value.length === ENGINE_FIELDS)
+      .filter((value) => value.length === ENGINE_FIELDS && !String(value[5]).startsWith(ENDED))
       .map((value) => ({ ...numberIn(value), checkpoint: `${value[5]}${scope}` }))
       .filter(
         ({ checkpoint, line, number }) => line === own.line && number >= own.number && checkpoint !== text,
@@ -119,6 +126,15 @@ export class SaveNumbers {
   /** Whether another session has begun from the same save, and has stored one. An engine's store cannot keep two logins from doing so. */
   hasTwin(checkpoint: MarkFacts, own: SaveNumber): boolean {
     return this.rivalsOf(checkpoint, own).some(({ number }) => number === own.number)
+  }
+
+  /** Whether the stored save of an engine has a twin, or a handover has given its number to a session elsewhere. */
+  isContested({ checkpoint, owner }: SaveMark, own: SaveNumber): boolean {
+    const hasEndedIt = (value: ObjectValue) =>
+      value[1] === own.line && value[2] === own.number && value[5] === ENDED + owner
+    return (
+      this.hasTwin(checkpoint, own) || this.unexpired(this.valuesAt(keyOf(checkpoint.scope))).some(hasEndedIt)
+    )
   }
 
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */

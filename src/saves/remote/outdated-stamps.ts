@@ -133,11 +133,14 @@ export class OutdatedStamps {
    * has its moves that could not be undone as corrections, which no line shows.
    */
   private withDoubtsOfSiblings({ mark, number }: DatedSave, lacked: LackedLines): LackedLines {
+    // A session that has stored a save has not been handed over at an earlier one.
+    const stored = this.parts.numbers.rivalsOf(mark.checkpoint, number).map(({ checkpoint }) => checkpoint)
     const earlier = lacked.lines.filter(
-      ({ place, serverId, timeMs, undoes }) =>
+      ({ marks, mayPrecede, place, serverId }) =>
         serverId !== mark.owner &&
         place!.session === number.number &&
-        Math.floor(undoes?.timeMs ?? timeMs) <= number.openedMs,
+        mayPrecede &&
+        !stored.includes(marks![0]!),
     )
     if (netMoves(earlier, this.parts.itemHistory()).length === 0) return lacked
     const { serverId } = earlier[0]!
@@ -147,7 +150,7 @@ export class OutdatedStamps {
 
   /** The confirmation of a twin's save has been refused, so only a handover at its position keeps the moves that it contains. */
   private ownSession({ mark, number }: DatedSave): SaveMark[] {
-    const isTwin = this.parts.numbers.hasTwin(mark.checkpoint, number)
+    const isTwin = this.parts.numbers.isContested(mark, number)
     return isTwin && this.canReach(mark.owner) ? [makeSaveMark({ ...mark, isClean: false })] : []
   }
 

@@ -352,7 +352,7 @@ export class RemoteSessions {
     const isChecked = ofSession && !(options.claimed && this.pendingOpens.has(key))
     const dated = options.claimed ? undefined : datedSave(mark, number)
     const isReplaced =
-      isBehind(number, numbers.of(key)) || (dated && numbers.hasTwin(dated.mark.checkpoint, dated.number))
+      isBehind(number, numbers.of(key)) || (dated && numbers.isContested(dated.mark, dated.number))
     if (isChecked && isReplaced && !outdated.wasReplaced(ofSession)) outdated.replaced(ofSession)
     const isOutdated = ofSession !== undefined && outdated.has(ofSession)
     return this.performOpen({
@@ -388,7 +388,7 @@ export class RemoteSessions {
     const replaced = this.replaced.get(mark)
     // A session that closes before it could move anything is no rival for one that has loaded the same save.
     const mayMove = !isClosed || stateOf(mark) === 'open'
-    if (mayMove) this.requireNoTwin(first, mark)
+    if (mayMove) this.requireNoRival(first, mark, isClosed)
     this.recordNumber(first, mark, mayMove)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
@@ -414,7 +414,7 @@ export class RemoteSessions {
       if (!mark.withholds || stateOf(mark) !== 'open' || !freesAny) return
       host.requireWritable()
       const advance = log.advancing(checkpoint, position, 'open')
-      this.requireNoTwin(save, mark)
+      this.requireNoRival(save, mark, false)
       this.recordNumber(save, mark, true)
       changeMarks(journal, [advance])
     } catch (error) {
@@ -426,13 +426,21 @@ export class RemoteSessions {
   private recordNumber(save: SaveMark, mark: Mark, mayMove: boolean): void {
     const { scope, text } = save.checkpoint
     if (!mark.saveNumber || !this.isUnsaved(scope, mark)) return
-    this.parts.numbers.record(scope, mark.saveNumber, mayMove && !isClaimable(save) ? text : undefined)
+    const loaded = this.replaced.get(mark)?.save
+    const isHandedOver = loaded?.isClean === false && loaded.owner !== save.owner
+    const role = mayMove ? { checkpoint: text } : isHandedOver ? { ended: loaded.owner } : undefined
+    this.parts.numbers.record(scope, mark.saveNumber, isClaimable(save) ? undefined : role)
   }
 
-  /** Two sessions from one save hold the same items, so the insertions of one that knows of the other must stay withheld. */
-  private requireNoTwin(save: SaveMark, { saveNumber }: Mark): void {
-    if (!isClaimable(save) && saveNumber && this.parts.numbers.hasTwin(save.checkpoint, saveNumber))
-      this.endOvertaken(save.checkpoint.scope)
+  /**
+   * Two sessions from one save hold the same items, so the insertions of one that knows of the other must stay withheld. A closed
+   * save may be behind merely because it has been loaded since.
+   */
+  private requireNoRival(save: SaveMark, { saveNumber }: Mark, isClosed: boolean): void {
+    if (isClaimable(save) || !saveNumber) return
+    const { checkpoint } = save
+    if (isClosed ? this.parts.numbers.hasTwin(checkpoint, saveNumber) : this.isOvertaken(checkpoint.scope))
+      this.endOvertaken(checkpoint.scope)
   }
 
   /** Whether no save of the session is known to be stored. A resumed one is open before that, and keeps the earlier marks. */
@@ -627,7 +635,9 @@ export class RemoteSessions {
     // Until the game confirms a save, the resumed mark may not be on its disk, so moves must wait.
     const isConfirmed = loaded.how === 'resumed' && stateOf(loaded.mark) !== 'opening'
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
-    const saveNumber = this.numberAfter(isOutdated ? undefined : follows)
+    // However often a save is resumed before it is stored, the session that a handover begins must not be outnumbered.
+    const keepsNumber = loaded.how === 'resumed' && this.isUnsaved(scope, loaded.mark)
+    const saveNumber = this.numberAfter(isOutdated ? undefined : follows, keepsNumber ? 0 : 1)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
       saveNumber,
@@ -653,8 +663,8 @@ export class RemoteSessions {
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
   }
 
-  private numberAfter(before: SaveNumber | undefined): SaveNumber {
-    if (before) return { line: before.line, number: before.number + 1 }
+  private numberAfter(before: SaveNumber | undefined, step: 0 | 1): SaveNumber {
+    if (before) return { line: before.line, number: before.number + step }
     return {
       line: Buffer.from(this.parts.host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'),
       number: 1,

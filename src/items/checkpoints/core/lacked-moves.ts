@@ -16,8 +16,8 @@ const MAX_NAME_LENGTH = 80
 
 export type MoveLine = StoredLine & { readonly serverId: string }
 
-/** A line `mayFollow` the time from which the ledgers were read, unless its mark or the clocks rule that out. */
-export type ScopeLine = MoveLine & { readonly mayFollow: boolean }
+/** A line may follow or precede the time from which the ledgers were read, unless its mark or the measured clocks rule that out. */
+export type ScopeLine = MoveLine & { readonly mayFollow: boolean; readonly mayPrecede: boolean }
 
 /** A save from which on the lines of its scope are read. */
 export interface SaveToRead {
@@ -90,7 +90,9 @@ export function placeUndos(lines: readonly ScopeLine[]): ScopeLine[] {
     const { place, undoes } = line
     // A restart can give the number of an operation that was undone to another one.
     const original = undoes && place && moves.get(idOf(line))?.find((move) => isLineOf(move, undoes.timeMs))
-    return original ? { ...line, marks: original.marks!, place: original.place } : line
+    return original
+      ? { ...line, marks: original.marks!, place: original.place, mayPrecede: original.mayPrecede }
+      : line
   })
 }
 
