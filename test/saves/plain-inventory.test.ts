@@ -7,6 +7,7 @@ import {
   type PlainInventoryOptions,
   plainInventory,
 } from '../../src/index.js'
+import { wrapState } from '../../src/saves/core/save-envelope.js'
 import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
 async function game(nodeOptions: TestNodeOptions = {}) {
@@ -226,4 +227,34 @@ t.test("a large record finds a second spelling that is the caller's own", async 
   const { bag, vault } = await withLargeBag(t)
   Object.assign(bag, { 'minecraft:sword[a=2,b=1]': 1, 'sword[b=1,a=2]': 4 })
   t.equal(vault.insert('sword[b=1,a=2]', Number.POSITIVE_INFINITY).amount, 5n)
+})
+
+t.test('many kinds that a save is owed arrive without a listing for each', async (t) => {
+  await using mesh = new TestMesh()
+  let listings = 0
+  const watch = (bag: ItemCounts) =>
+    new Proxy(bag, {
+      ownKeys(target) {
+        listings += 1
+        return Reflect.ownKeys(target)
+      },
+    })
+  const server = await mesh.startServer('lobby', {
+    player: {
+      create: () => ({ bag: {} as ItemCounts }),
+      revive: (saved: { bag: ItemCounts }) => ({ bag: watch(saved.bag) }),
+      inventory: (hero: { bag: ItemCounts }) => hero.bag,
+    },
+  })
+  await mesh.passUntil((await mesh.passUntil(server.logIn('ann'))).session.close())
+  const store = server.players.of('ann')
+  const { mark } = (await mesh.passUntil(Promise.resolve(store.read({} as never))))!
+  const owed = Array.from({ length: 1_000 }, (_, at) => `minecraft:item_${at}`)
+  const debts = owed.map((text) => ({ text, amount: 2n, by: undefined }))
+  const save = { mark, state: wrapState({ bag: {} }, debts, { carried: [], mayBeTakenOver: true }) }
+  await mesh.passUntil(Promise.resolve(store.write(save as never, { replaces: mark } as never)))
+  const { session, state } = await mesh.passUntil(server.logIn('ann'))
+  // A record is listed at every look-up while it is small.
+  t.ok(listings < owed.length / 4, `it is listed ${listings} times`)
+  t.strictSame([Object.values(state.bag), session.debts], [owed.map(() => 2), []])
 })

@@ -388,9 +388,11 @@ export class SessionInventory {
 
   private settleOne(debt: SaveDebt, by: string | undefined, identityComponent: string | undefined): void {
     const { prepare, renamed } = this.parts
-    const container = this.find(by)
-    if (!container) return
+    const whole = this.find(by)
+    if (!whole) return
     const item = renamed(prepare(debt.text))
+    // A player's restore may give thousands of kinds back. Only a removal has to look at the other ones.
+    const container = debt.amount > 0n ? whole.narrowedTo(item) : whole
     let contents = container.count()
     let left = forOneMove(debt.amount < 0n ? -debt.amount : debt.amount)
     const move = (method: Method, kind: PreparedItem, most: number) => {
