@@ -6,7 +6,7 @@ import type { AttendedSession, GameLane } from './game-lane.js'
 import { type PlayerRow, type RevisionStore, replacedBy } from './revision-store.js'
 
 const MOST_TICK_MS = 120
-/** The share of visits whose game neither recalls saves nor closes them on request, like a client of 0.4.0. */
+/** The share of visits whose game neither recalls saves nor closes them on request, which the game API allows. */
 const RELEASED_SHARE = 0.25
 /** The chance in each tick that a player makes the state unsaveable for the rest of the visit, where insertions are withheld. */
 const CHEAT_CHANCE = 0.03

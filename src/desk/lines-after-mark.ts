@@ -102,11 +102,12 @@ export async function readAroundMark(host: HistoryParts, checkpoint: SavedCheckp
     const replica = replicas.get(line.run ?? '')
     const isOfSaver = line.serverId === saved.serverId && replica !== undefined && replica === saver
     const time = isOfSaver && isDatedByOwner ? saveTimeBy([], [], savedAtMs) : timeOn(line.serverId)
-    return orderOf(
+    const order = orderOf(
       { ...line, replica, isOfSaver },
       { mark: saved.facts, before: earlier?.entries, since: openings },
       time,
     )
+    return { ...order, isOfSaver }
   }
   const all = asWritten.filter((entry) => entry.type !== 'gap')
   const servers = [...new Set(all.map((line) => line.serverId))]

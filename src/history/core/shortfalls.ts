@@ -100,7 +100,7 @@ export function whyUnanswered({
   if (stoppedAtMs !== undefined) return `has been stopped since ${isoTime(stoppedAtMs)}`
   return state === 'unreachable'
     ? 'did not answer: this server cannot reach it'
-    : 'did not answer in time (see --timeout-ms) or runs an earlier version'
+    : 'did not answer in time (see --timeout-ms)'
 }
 
 function whatIsLeft({ copiedBy }: LedgerSource, period: LedgerPeriod | undefined): string {

@@ -69,7 +69,7 @@ export class EarlierSaves {
     if (!retention) return
     const { copies = [], isLast, timeMs } = moment
     const keeping = copies.map(async ({ reason, ...copy }) =>
-      // To version 0.6.0, which knows no other reasons, it is a copy during play like any other.
+      // The stored format has a fixed set of reasons, so the game's own goes into a field of its own.
       this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }, retention),
     )
     if (this.isDue(id, moment, retention))

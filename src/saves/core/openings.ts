@@ -1,6 +1,6 @@
 /**
  * A player's save lists the replicas that have opened it. The keepers' copies of ledgers can be missing, so only the save itself can
- * show that a server whose lines are lost has not had it. Version 0.6.0 drops the list, and the next login begins a new one.
+ * show that a server whose lines are lost has not had it. The next login of a save without a list begins one.
  *
  *     1 <id of the list> <server>:<replica>:<process>:<number>:<since>:<until> …
  *
@@ -36,7 +36,7 @@ export interface Opening {
 }
 
 export interface Openings {
-  /** Distinguishes this list from a new one that was begun after an older version had dropped it. */
+  /** Distinguishes this list from another one that was begun for the same player. */
   readonly id: string
   readonly entries: readonly Opening[]
 }

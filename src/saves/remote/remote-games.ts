@@ -202,7 +202,7 @@ export class RemoteGames {
       if (nowMs >= recall.untilMs) this.recalls.delete(key)
       else if (!recall.hasEnded && recall.holder.instance === holder.instance) wanted.push(recall.mark.text)
     }
-    // A client before 0.9.0 knows nothing of departures, but closes the sessions that are recalled.
+    // A game that ignores a departure still closes the sessions that are recalled.
     for (const [scope, { instance: owner, mark }] of this.isDeparting ? this.sessionClients : [])
       if (owner === instance && this.isPlayedWithStore(scope)) wanted.push(mark.text)
     return wanted
@@ -227,7 +227,7 @@ export class RemoteGames {
   }
 
   /**
-   * Whether the game polls for recalls of this session. A client before 0.9.0 never lists its sessions, and polls only
+   * Whether the game polls for recalls of this session. One that never lists its sessions polls only
    * for claimable ones.
    */
   private attends(game: SessionClient): boolean {

@@ -104,7 +104,7 @@ export class KnownStores {
     )
     if (!chosen) return undefined
     const identity = text(chosen.value)
-    // A server of version 0.7.0 changes the choice, and leaves the seal.
+    // A stored choice may be newer than its seal, if 0.7.0 has written it.
     const [ofSeal, seal] = sealed ? text(sealed.value).split(' ') : []
     return { identity, revision: chosen.modRevision, seal: ofSeal === identity ? seal : undefined }
   }
