@@ -32,10 +32,17 @@ export async function judgeAwaited(
   const { environment, moveGate } = coreOf(node)
   const { scheduler } = environment
   // A paused process fires its timers late, so the last one begins only after those of the call have had their turn.
-  const startWatch = () =>
-    scheduler.after(timeoutMs + GRACE_MS, () => {
-      watch = scheduler.after(GRACE_MS, () => fail(`outlasts its timeout of ${timeoutMs} ms`))
+  const startWatch = () => {
+    // Each hold replaces this object, and may catch a call that is already waiting for rights.
+    const { unheld } = moveGate
+    const judge = () => {
+      if (moveGate.unheld === unheld) fail(`outlasts its timeout of ${timeoutMs} ms`)
+      else watch = awaitHold()
+    }
+    return scheduler.after(timeoutMs + GRACE_MS, () => {
+      watch = scheduler.after(GRACE_MS, judge)
     })
+  }
   // A call's timeout begins when a backup's hold lets it in, and U12 bounds that hold.
   const awaitHold = (): Timer =>
     moveGate.isClosing
