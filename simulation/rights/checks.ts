@@ -86,9 +86,16 @@ export function checkAtRest(mesh: Mesh, fail: Fail): void {
     all.some(({ entry, settlement }) => entry !== undefined && settlement.index.hasUndecided(entry))
   )
     fail('undecided', 'a provisional withdrawal is never settled')
-  const count = books.sum('deposit', held) - books.sum('withdraw', held)
+  // If a hole has just excused them, the open withdrawals are still missing from the quantity, by exactly their amounts.
+  const open = maySettle ? undecidedOn(all[0]!) : 0
+  const count = books.sum('deposit', held) - books.sum('withdraw', held) - open
   if (quantity !== count)
     fail('wrong-total', `the quantity is ${quantity}, and the moves add up to ${count}`, quantity - count)
+}
+
+function undecidedOn({ entry, settlement }: Server): number {
+  const withdrawals = entry === undefined ? [] : settlement.index.undecided(entry)
+  return withdrawals.reduce((sum, { amount }) => sum + Number(amount), 0)
 }
 
 function spendableIn({ running }: Mesh): number {

@@ -85,6 +85,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     needs: ['unnoticed-restore'],
     steps: `deposit a 2; calm; backup a; withdraw a 2; commit a; send a c; rewind a; link a b; wait a`,
   },
+  'a loan that its restored lender has spent again, whose debt keeps other withdrawals open': {
+    needs: ['unnoticed-restore'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; start d; link d a; deposit d 1; send a d; commit d;
+      send d a d@1; start e; link e a; apply e; overdraw a 1; commit a; send a e; wipe a; link c d;
+      link d b; backup d; grant d c 1; commit d; send d b; rewind d; send b c d@1; start a; link a d;
+      withdraw c 1; wait d; withdraw d 2; commit d; send d a; rewind d`,
+  },
   'a compensation that its restored server has forgotten': {
     needs: ['unnoticed-restore'],
     steps: `deposit b 2; grant b a 2; wipe a; overdraw b 1; commit b; start a; link a b; backup b; commit a;
