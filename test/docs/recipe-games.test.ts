@@ -31,6 +31,10 @@ t.test('a login in the check does not race the reconciliation after a last crash
   await t.resolves(RECIPE_GAMES.accounts!({ seed: 7581, seeds: 1, onProgress() {} }))
 })
 
+t.test('the check can borrow from a server whose disk has just recovered', async (t) => {
+  await t.resolves(RECIPE_GAMES.accounts!({ seed: 132, seeds: 1, onProgress() {} }))
+})
+
 t.test("the hopper's recipe repeats a load that waits for a peer", async (t) => {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())

@@ -58,11 +58,12 @@ export class WithdrawalDrivers {
   /** One driver for each partition, removed when its world is dropped. */
   private readonly byPartition = new Map<Partition, WithdrawalDriver>()
   private isRunning = false
-  /** The replicas that can be asked for rights. Each change of the links replaces it. */
+  /** The replicas with a link. Each change of the links replaces it. */
   private linked: Reachable = new Set()
   /** The donors that have said that they cannot write. Each is removed after `STUCK_DONOR_MS`. */
   private readonly stuckDonors = new Map<ReplicaId, Timer>()
-  private readonly reachable: Reachable = {
+  /** The replicas that are asked for rights at present. */
+  readonly reachable: Reachable = {
     has: (replica) => this.linked.has(replica) && !this.stuckDonors.has(replica),
   }
   /**

@@ -12,6 +12,8 @@ export interface CountingAccess {
   storages(): ReturnType<typeof listStorages>
   wallMs(): number
   isLoading(): boolean
+  /** Whether a take here would ask that server for rights. */
+  canBorrowFrom(other: MeshNode): boolean
   /** Reconciles the saves that a crash has left open here, which would otherwise be loaded at some later moment. */
   reconcileStranded(timeoutMs: number): Promise<void>
 }
@@ -23,6 +25,7 @@ export function countingAccess(node: MeshNode): CountingAccess {
     holdings: () => scanHoldings(core),
     storages: () => listStorages(core),
     isLoading: () => core.saves.sessions.isLoggingIn,
+    canBorrowFrom: (other) => core.settlements.reachable.has(coreOf(other).durableState.incarnation.replica),
     reconcileStranded: (timeoutMs) => core.saves.reconciler.reconcileWithin(timeoutMs),
     wallMs: () => core.environment.clock.wallMs(),
   }

@@ -2,6 +2,7 @@
 
 import { SiloMeshError } from '../../base/model/errors.js'
 import { countingAccess } from '../../node/access/counting.js'
+import type { MeshNode } from '../../node/mesh-node.js'
 import { untraced } from '../../platform/async-trace.js'
 import { unwrapState } from '../../saves/core/save-envelope.js'
 import { withContents } from './boxes.js'
@@ -55,7 +56,14 @@ export async function comeToRest(stage: Stage, hosts: readonly Host[]): Promise<
   do {
     await mesh.after(LOOK_EVERY_MS)
     await insist(() => Promise.all(servers.map((server) => server.node.flush('STRONG'))))
-  } while (storagesOf(hosts) === undefined)
+  } while (storagesOf(hosts) === undefined || !canAllBorrow(servers.map((server) => server.node)))
+}
+
+/** A server whose disk was sick is spared for a while, which would refuse a take in the test's `check`. */
+function canAllBorrow(nodes: readonly MeshNode[]): boolean {
+  return nodes.every((node) =>
+    nodes.every((other) => other === node || countingAccess(node).canBorrowFrom(other)),
+  )
 }
 
 /** What the storages hold, or undefined while two servers disagree or a withdrawal is undecided. */
