@@ -102,12 +102,11 @@ export async function readAroundMark(host: HistoryParts, checkpoint: SavedCheckp
     const replica = replicas.get(line.run ?? '')
     const isOfSaver = line.serverId === saved.serverId && replica !== undefined && replica === saver
     const time = isOfSaver && isDatedByOwner ? saveTimeBy([], [], savedAtMs) : timeOn(line.serverId)
-    const order = orderOf(
+    return orderOf(
       { ...line, replica, isOfSaver },
       { mark: saved.facts, before: earlier?.entries, since: openings },
       time,
     )
-    return { ...order, isOfSaver }
   }
   const all = asWritten.filter((entry) => entry.type !== 'gap')
   const servers = [...new Set(all.map((line) => line.serverId))]

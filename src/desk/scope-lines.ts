@@ -33,8 +33,8 @@ async function readSince(
   const lines = asWritten
     .filter(({ outcome }) => outcome === 'durable' || outcome === 'compensated')
     .map((line) => {
-      const { follows, isGuess, isOfSaver } = orderOfLine(line)
-      return { ...line, isOfSaver, mayFollow: follows || isGuess, mayPrecede: !follows || isGuess }
+      const { follows, isGuess } = orderOfLine(line)
+      return { ...line, mayFollow: follows || isGuess, mayPrecede: !follows || isGuess }
     })
   return {
     lines: lines.sort((left, right) => left.timeMs - right.timeMs),

@@ -210,21 +210,3 @@ t.test(
     t.match(await open(b, backup), { error: { message: /corrected already/ } })
   },
 )
-
-t.test(
-  'sessions that share a number are ordered although the clock has stepped back between them',
-  async (t) => {
-    const { a, b, load, login, logout, mesh, moved, stock } = await network(t)
-    const disk = await login(a, { held: 64 })
-    await mesh.pass(100_000)
-    const unloaded = await moved(a, await load(a, disk), 'insert', 1)
-    const { clock } = coreOf(a).environment
-    const wallMs = clock.wallMs.bind(clock)
-    clock.wallMs = () => wallMs() - 60_000
-    await mesh.pass(1_000)
-    const copy = await moved(a, await load(a, unloaded), 'insert', 2)
-    await logout(a, await moved(a, copy, 'insert', 4))
-    await mesh.pass(2_000)
-    t.strictSame([(await login(b, copy)).held, await stock()], [57, 7])
-  },
-)

@@ -17,12 +17,7 @@ const MAX_NAME_LENGTH = 80
 export type MoveLine = StoredLine & { readonly serverId: string }
 
 /** A line may follow or precede the time from which the ledgers were read, unless its mark or the measured clocks rule that out. */
-export type ScopeLine = MoveLine & {
-  readonly mayFollow: boolean
-  readonly mayPrecede: boolean
-  /** Whether the replica that has written the save has written this line too. */
-  readonly isOfSaver: boolean
-}
+export type ScopeLine = MoveLine & { readonly mayFollow: boolean; readonly mayPrecede: boolean }
 
 /** A save from which on the lines of its scope are read. */
 export interface SaveToRead {
@@ -107,7 +102,7 @@ export function placeUndos(lines: readonly ScopeLine[]): ScopeLine[] {
  * No save knows of an undo in its own session, not even a late one that contains the original.
  */
 export function judgeBySession({ checkpoint, line, number, owner, position }: SessionSave): LineJudge {
-  return ({ isOfSaver, marks, mayFollow, place, serverId, undoes }) => {
+  return ({ marks, mayFollow, place, serverId, undoes }) => {
     if (place?.line !== line) return undefined
     if (marks?.[0] === checkpoint.text) return undoes !== undefined || place.operation >= position
     if (place.session < number) return false
@@ -117,7 +112,7 @@ export function judgeBySession({ checkpoint, line, number, owner, position }: Se
       parseMark(marks![0])!.facts.madeMs < checkpoint.madeMs
     if (!isEarlier) return true
     // A later replica of that name counts its operations and its running time anew.
-    return mayFollow && !isOfSaver ? undefined : false
+    return mayFollow ? undefined : false
   }
 }
 
