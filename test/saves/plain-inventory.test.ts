@@ -258,3 +258,30 @@ t.test('many kinds that a save is owed arrive without a listing for each', async
   t.ok(listings < owed.length / 4, `it is listed ${listings} times`)
   t.strictSame([Object.values(state.bag), session.debts], [owed.map(() => 2), []])
 })
+
+t.test('a debt that is paid leaves what the game has added under another spelling', async (t) => {
+  await using mesh = new TestMesh()
+  const [node, store] = [await mesh.start('lobby'), memorySaves().of('ann')]
+  let capacity = 40
+  const open = (bag: ItemCounts) => {
+    const held = (): number =>
+      [...plain.inventory.contents()].reduce((sum, { amount }) => sum + Number(amount), 0)
+    const plain = plainInventory(bag, { spaceFor: () => capacity - held() })
+    return mesh.passUntil(node.saves.open({ player: 'ann' }, { ...store, ...plain }))
+  }
+  await mesh.passUntil((await open({})).close())
+  const { mark } = (await store.read({} as never))!
+  const full = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`item_${at}`, 1]))
+  const debt = { text: node.item('sword[a=2,b=1]').text, amount: 2n, by: undefined }
+  const state = wrapState(full, [debt], { carried: [], mayBeTakenOver: true })
+  await store.write({ mark, state } as never, { replaces: mark } as never)
+  const bag: Record<string, number> = {}
+  const session = await open(bag)
+  await mesh.pass(1_500)
+  session.storage('vault').insert('item_0', 1)
+  capacity = 100
+  bag['sword[b=1,a=2]'] = 4
+  await mesh.pass(5_000)
+  const swords = Object.entries(bag).flatMap(([name, amount]) => (name.includes('sword') ? amount : []))
+  t.strictSame([swords.reduce((sum, amount) => sum + amount, 0), session.debts], [6, []])
+})

@@ -393,8 +393,10 @@ export class SessionInventory {
     const item = renamed(prepare(debt.text))
     // A player's restore may give thousands of kinds back. Only a removal has to look at the other ones.
     const container = debt.amount > 0n ? whole.narrowedTo(item) : whole
-    let contents = container.count()
     let left = forOneMove(debt.amount < 0n ? -debt.amount : debt.amount)
+    // The game's `spaceFor` may renew the listing by which a narrowed container counts, so it has to come first.
+    const space = debt.amount > 0n ? container.space(item, left) : 0
+    let contents = container.count()
     const move = (method: Method, kind: PreparedItem, most: number) => {
       if (most <= 0) return
       const { after, amount, error } = container.exchange({ method, item: kind, most }, contents, (moved) =>
@@ -406,7 +408,7 @@ export class SessionInventory {
       if (error !== undefined) throw error
     }
     if (debt.amount > 0n) {
-      move('insert', item, container.space(item, left))
+      move('insert', item, space)
       return
     }
     const held = () => [...contents.kinds.values()].map((kind) => kind.item)
