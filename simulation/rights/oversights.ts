@@ -23,7 +23,8 @@ export function explainedBy(
   const ofOverdraws = books.sum('overdraw', hidden)
   const repeated = oversights.reduce((all, each) => all | (each.repeatedWithdrawals?.(books) ?? 0n), 0n)
   // The debt for items that were handed out or subtracted twice keeps every provisional withdrawal open (W4).
-  const undecided = books.stock < books.sum('withdraw', repeated) ? books.sum('overdraw', ~hidden) : 0
+  // Unless the stock is negative, the check at rest has subtracted those itself.
+  const undecided = books.stock < 0 ? books.sum('overdraw', ~hidden) : 0
   const forgotten = oversights.reduce((all, each) => all | (each.forgottenMoves?.(books) ?? 0n), 0n)
   const ofRefunds = books.sum('refund', forgotten)
   if (error === 'deficit')

@@ -35,12 +35,11 @@ export async function judgeAwaited(
   const startWatch = () => {
     // Each hold replaces this object, and may catch a call that is already waiting for rights.
     const { unheld } = moveGate
-    const judge = () => {
-      if (moveGate.unheld === unheld) fail(`outlasts its timeout of ${timeoutMs} ms`)
-      else watch = awaitHold()
-    }
     return scheduler.after(timeoutMs + GRACE_MS, () => {
-      watch = scheduler.after(GRACE_MS, judge)
+      watch =
+        moveGate.unheld === unheld
+          ? scheduler.after(GRACE_MS, () => fail(`outlasts its timeout of ${timeoutMs} ms`))
+          : awaitHold()
     })
   }
   // A call's timeout begins when a backup's hold lets it in, and U12 bounds that hold.
