@@ -23,7 +23,7 @@ import type { SaveParts } from '../save-parts.js'
 
 const LEARN_NUMBERS_MS = 5_000
 
-/** Hands a session over at its confirmed position. */
+/** Hands a session over at the position in its mark, which ends it and undoes its later moves. */
 type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
 
 /**
