@@ -357,3 +357,18 @@ t.test(
     t.strictSame([(await login(c, late)).held, await stock()], [0, 64])
   },
 )
+
+t.test('the operator gets the amounts of the five latest saves, and the number of the others', async (t) => {
+  const { a, call, findings, open } = await network(t)
+  for (let amount = 1; amount <= 7; amount++) {
+    const chest = { scope: { world: `chest-${amount}` } }
+    const { mark, number, position } = await open(a, { held: 0 }, chest)
+    await call(a, { op: 'saves.confirm', session: mark, position })
+    const moved = await call(a, move('insert', 'gem', amount, { session: mark }))
+    await call(a, { op: 'saves.confirm', session: mark, position: moved.position })
+    await open(a, { held: 0, mark, number, position }, chest)
+  }
+  const found = await findings(a)
+  t.strictSame(found.match(/(?<=does not hold )\d/g), ['7', '6', '5', '4', '3'])
+  t.match(found, /such reports for 2 more/)
+})

@@ -1,7 +1,7 @@
 // An engine's store has no comparison, so several sessions can begin from one save. At most one of them may bank its items (U22).
 import t from 'tap'
 import { coreOf } from '../../src/node/internals.js'
-import { LIMIT, network, scope } from './engine-network.js'
+import { LIMIT, network, type Save, scope } from './engine-network.js'
 import { move } from './virtual-game.js'
 
 const ENDED = { error: { code: 'SCOPE_CLOSED' } }
@@ -210,3 +210,78 @@ t.test(
     t.match(await open(b, backup), { error: { message: /corrected already/ } })
   },
 )
+
+type Network = Awaited<ReturnType<typeof network>>
+
+/** The saves whose next session begins a line. */
+const WITHOUT_NUMBER: Record<string, (network: Network) => Promise<Save>> = {
+  'a save without a stamp': async () => ({ held: 64 }),
+  'a player who was reset': async ({ a, login, logout, mesh }) => {
+    await logout(a, await login(a, { held: 0 }))
+    await mesh.pass(4 * 60_000)
+    return { held: 64 }
+  },
+  'a stamp without a number': async ({ a, login, logout }) => {
+    const { number: _, ...save } = await logout(a, await login(a, { held: 64 }))
+    return save
+  },
+  'an accepted copy': async ({ a, login, logout, mesh }) => {
+    const copy = await logout(a, await login(a, { held: 64 }))
+    await logout(a, await login(a, copy))
+    await mesh.passUntil(a.saves.acceptances.accept(scope, LIMIT))
+    await mesh.pass(2_000)
+    return copy
+  },
+}
+
+for (const [name, prepare] of Object.entries(WITHOUT_NUMBER))
+  for (const lagMs of [0, 100_000])
+    t.test(
+      `of two logins from ${name}, ${lagMs} ms apart, the later one ends and is corrected`,
+      async (t) => {
+        const servers = await network(t)
+        const { b, c, call, confirm, load, login, mesh, saved, stock } = servers
+        const disk = await prepare(servers)
+        const first = await load(b, disk)
+        const early = lagMs === 0 ? await load(c, disk) : undefined
+        await saved(b, await confirm(b, first), 'insert', 40)
+        await mesh.pass(2_000 + lagMs)
+        const second = early ?? (await load(c, disk))
+        t.match(
+          await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }),
+          ENDED,
+        )
+        t.strictSame([(await login(c, second)).held, await stock()], [24, 40])
+      },
+    )
+
+t.test(
+  'two first logins that have both saved before they hear of each other free no insertion',
+  async (t) => {
+    const { b, c, call, login, mesh, moved, stock } = await network(t)
+    for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
+    const first = await moved(b, await login(b, { held: 64 }), 'insert')
+    const second = await moved(c, await login(c, { held: 64 }), 'insert')
+    mesh.heal()
+    await mesh.pass(30_000)
+    t.match(await call(b, { op: 'saves.confirm', session: first.mark, position: first.position }), ENDED)
+    t.match(await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }), ENDED)
+    t.strictSame([(await login(c, second)).held, await stock()], [0, 64])
+  },
+)
+
+for (const [when, server, sessions, laterMs] of [
+  ['at once on the same server', 'a', 1, 0],
+  ['minutes after the first session', 'b', 1, 4 * 60_000],
+  ['after a second session', 'b', 2, 2_000],
+] as const)
+  t.test(`a player who is reset ${when} keeps the new kit`, async (t) => {
+    const { a, login, logout, mesh, saved, stock, ...nodes } = await network(t)
+    const next = { a, ...nodes }[server]
+    const disk = await logout(a, await saved(a, await login(a, { held: 64 }), 'insert'))
+    if (sessions === 2) await logout(a, await login(a, disk))
+    await mesh.pass(laterMs)
+    const anew = await logout(next, await saved(next, await login(next, { held: 64 }), 'insert', 10))
+    await mesh.pass(2_000)
+    t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
+  })

@@ -386,7 +386,7 @@ export const CHECKS = {
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        "This server's log lists every such save. Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why the save is behind.",
+        "This server's log lists every such save, whereas this finding ends after a day or at a restart. Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why the save is behind.",
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst

@@ -7,7 +7,7 @@ const MAX_REMEMBERED = 16_384
 /** How long the health check reports a finding. */
 const REPORTED_MS = 24 * 60 * 60 * 1000
 const MAX_REPORTS = 4_096
-const MAX_NAMED = 10
+const MAX_QUOTED = 5
 
 interface Report {
   readonly message: string
@@ -45,10 +45,12 @@ export class OutdatedSaves {
   problem(kind: Finding): string | undefined {
     const reports = this.reports[kind]
     for (const [scope, { untilMs }] of reports) if (this.nowMs() >= untilMs) reports.delete(scope)
-    const [latest, ...earlier] = [...reports].reverse()
-    if (earlier.length === 0) return latest?.[1].message
-    const named = earlier.slice(0, MAX_NAMED).map(([scope]) => scope)
-    return `${latest![1].message}. The log has such reports for ${earlier.length} more, the latest for ${named.join(', ')}`
+    if (reports.size === 0) return undefined
+    const latestFirst = [...reports.values()].reverse()
+    const quoted = latestFirst.slice(0, MAX_QUOTED).map(({ message }) => message)
+    const rest =
+      reports.size > MAX_QUOTED ? `. The log has such reports for ${reports.size - MAX_QUOTED} more` : ''
+    return quoted.join('. Before that, ') + rest
   }
 
   /** Records that the first save of a session has replaced the one that it loaded. */

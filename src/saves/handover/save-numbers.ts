@@ -15,13 +15,18 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
-import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
+import { parseSaveMark, type SaveMark, SESSION_ID_BYTES } from '../core/save-mark.js'
 import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
 const MAX_NUMBERED_SAVES = 500_000
 const MINUTE_MS = 60_000
+/**
+ * For this long after the first save of a line, a login elsewhere may have read the save before it. A correction reads the
+ * ledgers from `MAX_CLOCK_STEP_MS` before that login, which must include all moves of the first session.
+ */
+const SAME_SAVE_MINUTES = 3
 /** The length of a value that names the session of an engine. One with a logout is longer. */
 const ENGINE_FIELDS = 6
 const ENDED = 'ended:'
@@ -109,8 +114,26 @@ export class SaveNumbers {
 
   /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */
   of(scope: string): SaveNumber[] {
-    const key = keyOf(scope)
-    return this.unexpired([...this.valuesAt(key), ...this.valuesAt(formerKey(key))]).map(numberIn)
+    return this.recordedValues(scope).map(numberIn)
+  }
+
+  /**
+   * The first number of an engine's save that has none to follow. It depends only on the `origin`, which identifies that save,
+   * so two logins from it are twins whether or not their servers have heard of each other. A later use of the origin, as by a
+   * player who was reset, gets a line of its own.
+   */
+  firstAfter(scope: string, origin: string): SaveNumber {
+    const { host, partition } = this.parts
+    const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
+    const earliest = host.environment.clock.wallMs() / MINUTE_MS - SAME_SAVE_MINUTES
+    const hasJustBegunElsewhere = ([, , number, minute, replica]: ObjectValue) =>
+      number === 1 && (minute as number) > earliest && replica !== own
+    const recorded = this.recordedValues(scope)
+    for (let use = 0; ; use++) {
+      const line = contentHash(`${use} ${origin}`).slice(0, 2 * SESSION_ID_BYTES)
+      if (recorded.filter((value) => value[1] === line).every(hasJustBegunElsewhere))
+        return { line, number: 1 }
+    }
   }
 
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
@@ -140,6 +163,11 @@ export class SaveNumbers {
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
   wasStoredHere(scope: string): boolean {
     return this.ownValueOf(scope) !== undefined
+  }
+
+  private recordedValues(scope: string): ObjectValue[] {
+    const key = keyOf(scope)
+    return this.unexpired([...this.valuesAt(key), ...this.valuesAt(formerKey(key))])
   }
 
   private ownValueOf(scope: string): ObjectValue | undefined {

@@ -76,9 +76,13 @@ export class OutdatedStamps {
     )
   }
 
-  /** A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. */
-  reportUnstamped(scope: string): void {
-    if (this.parts.numbers.of(scope).length === 0) return
+  /**
+   * A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. One that
+   * has joined the line of a twin will be corrected.
+   */
+  reportUnstamped(scope: string, given: SaveNumber): void {
+    const recorded = this.parts.numbers.of(scope)
+    if (recorded.length === 0 || recorded.some(({ line }) => line === given.line)) return
     this.parts.outdated.report(
       'outdated',
       { scope },

@@ -525,7 +525,6 @@ export class RemoteSessions {
       case 'wait':
         return undefined
       case 'first-login':
-        if (!login.claimed) this.outdatedStamps.reportUnstamped(login.scope)
         return this.begin(login, { how: 'loaded', corrections: [] })
       case 'load-closed':
         return this.begin(login, loadedClosed(action.mark, login))
@@ -637,7 +636,11 @@ export class RemoteSessions {
     const stage = stageAfter('loading', isConfirmed ? 'resumed' : 'loaded')
     // However often a save is resumed before it is stored, the session that a handover begins must not be outnumbered.
     const keepsNumber = loaded.how === 'resumed' && this.isUnsaved(scope, loaded.mark)
-    const saveNumber = this.numberAfter(isOutdated ? undefined : follows, keepsNumber ? 0 : 1)
+    const saveNumber =
+      follows && !isOutdated
+        ? { line: follows.line, number: follows.number + (keepsNumber ? 0 : 1) }
+        : this.firstNumber(login)
+    if (!claimed && !login.mark) this.outdatedStamps.reportUnstamped(scope, saveNumber)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
       saveNumber,
@@ -663,12 +666,13 @@ export class RemoteSessions {
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
   }
 
-  private numberAfter(before: SaveNumber | undefined, step: 0 | 1): SaveNumber {
-    if (before) return { line: before.line, number: before.number + step }
-    return {
-      line: Buffer.from(this.parts.host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'),
-      number: 1,
-    }
+  /** A store's revision admits only one of two logins from a save, and a new chest is not loaded by two servers at once. */
+  private firstNumber({ claimed, mark, scope }: Login): SaveNumber {
+    const { host, numbers } = this.parts
+    if (!claimed && mark)
+      return numbers.firstAfter(scope, (mark.kind === 'manual' ? mark : mark.checkpoint).text)
+    if (!claimed && 'player' in scopeOfKey(scope)) return numbers.firstAfter(scope, scope)
+    return { line: Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'), number: 1 }
   }
 
   private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {
