@@ -66,9 +66,17 @@ public final class Item {
         return text == null ? (String) fields.get("key") : null;
     }
 
-    /** The id, or null if the item was made from a text. Every item has a {@link #shortId}. */
+    /**
+     * The id, without the item's data. The node adds the default namespace, whereas an item that the game has made has the
+     * id as given, so compare items with {@link #equals} or by their {@link #kind}. It is null only for the text of a saved
+     * stack or of a quoted id, until a session has had the node read that.
+     */
     public String id() {
-        return text == null ? (String) fields.get("id") : null;
+        if (!isUnread()) {
+            return (String) fields.get("id");
+        }
+        String start = shortId();
+        return start.isBlank() || start.contains("\"") || start.contains("'") ? null : start;
     }
 
     /**
@@ -77,7 +85,7 @@ public final class Item {
      */
     public String shortId() {
         if (isUnread()) {
-            return text.split("[\\[{]", 2)[0];
+            return text.split("[\\[{]|#\\p{XDigit}+$", 2)[0];
         }
         return (String) fields().getOrDefault("shortId", fields().get("id"));
     }
