@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import silomesh.SessionPhase.Step;
@@ -27,6 +28,7 @@ import silomesh.SessionPhase.Step;
  * <pre>{@code
  * mesh.autosave(engine::saveAll); // at the start, and for each autosave
  * InventorySession session = InventorySession.open(mesh, Scope.player(id), storedStamp, inventory);
+ * session.ended().exceptionally(failure -> { player.kick(failure); return null; });
  * session.storage("vault").insert(Item.of("diamond"), 64); // once session.isReady()
  * session.close(); // at logout, before the engine's last save
  * }</pre>
@@ -80,6 +82,8 @@ public final class InventorySession implements AutoCloseable {
     private boolean isReleased;
     /** The server that has failed to hand an engine's save over, until it does. */
     private volatile String awaitedServer;
+    /** The other server that the node is asking for the save, and that may well be about to answer. */
+    private volatile String askedServer;
 
     InventorySession(
             SiloMeshClient client,
@@ -125,6 +129,9 @@ public final class InventorySession implements AutoCloseable {
     /**
      * Completes when moves are possible. If it fails, the session has ended; open another to try again. A session whose
      * engine writes the save goes on trying for as long as the server that had it last is away; see {@link #whyNotReady}.
+     *
+     * <p>Log and kick when {@link #ended} fails, and not here. That future gets every failure of this one, except the
+     * {@code SCOPE_CLOSED} which releases whoever still waits here after {@link #close}, as at a quick logout.
      */
     public CompletableFuture<Void> ready() {
         return ready.copy();
@@ -135,15 +142,22 @@ public final class InventorySession implements AutoCloseable {
         return phase.get() == SessionPhase.OPEN;
     }
 
-    /** A sentence for the player while the session is being opened, which names the server that it waits for, if any. Any thread may ask. */
+    /**
+     * A sentence for the player while the session is being opened. If another server has to hand the save over, the sentence
+     * names it from the node's first answer on, and says that it is away once the node has tried for ten seconds. Any thread may ask.
+     */
     public Optional<String> whyNotReady() {
-        String server = awaitedServer;
+        String away = awaitedServer;
+        String asked = askedServer;
         if (!isOpening()) {
             return Optional.empty();
         }
-        return Optional.of(server == null
+        if (away != null) {
+            return Optional.of("This inventory can use the storages again once server " + away + " is back.");
+        }
+        return Optional.of(asked == null
                 ? "This inventory is still being connected to the storages."
-                : "This inventory can use the storages again once server " + server + " is back.");
+                : "This inventory is waiting for server " + asked + ", which had it last.");
     }
 
     /** Whether this login took the save from a server or a game that was away. It is known once the session is ready. */
@@ -177,8 +191,8 @@ public final class InventorySession implements AutoCloseable {
 
     /**
      * Completes after {@link #close}, which with a {@link SaveStore} includes the last save. It fails if the session ends
-     * in any other way, as when the player logs in elsewhere or the server leaves the mesh. The stamp stays valid, and a
-     * {@link StoredInventory} is then emptied after its last snapshot.
+     * in any other way, as when its save is refused, the player logs in elsewhere or the server leaves the mesh. The stamp
+     * stays valid, and a {@link StoredInventory} is then emptied after its last snapshot.
      */
     public CompletableFuture<Void> ended() {
         return ended.copy();
@@ -353,7 +367,7 @@ public final class InventorySession implements AutoCloseable {
             }
         }
         client.sessions().remove(scope, this);
-        ready.completeExceptionally(reason == null ? closedError() : reason);
+        ready.completeExceptionally(reason == null ? closedEarlyError() : reason);
         if (reason != null) {
             ended.completeExceptionally(reason);
         }
@@ -562,8 +576,25 @@ public final class InventorySession implements AutoCloseable {
         Map<String, Object> fields = loaded.openingOf(scope);
         fields.put("accept", options.accepts());
         fields.putAll(ofSaver);
-        context.poll("saves.open", pending -> withHeld(fields, pending, loaded), Map.of(), ASK_AGAIN_MS,
+        UnaryOperator<Map<String, Object>> fieldsAfter = pending -> {
+            askedServer = serverAskedFor(loaded, pending);
+            return withHeld(fields, pending, loaded);
+        };
+        context.poll("saves.open", fieldsAfter, Map.of(), ASK_AGAIN_MS,
                 result -> opened(loaded, result), failure -> awaits(loaded, failure));
+    }
+
+    /**
+     * A pending answer names no server, but only the one that has left a save open can hand it over. A shorter timeout
+     * would have the node name it too, but would also cut short the waits that protect items.
+     */
+    private String serverAskedFor(Stamp loaded, Map<String, Object> pending) {
+        // A checkpoint has no position and is never handed over, and the node asks for a count only after the handover.
+        if (!pending.containsKey("pending") || pending.containsKey("count") || !loaded.isInUse() || loaded.position() == null) {
+            return null;
+        }
+        String server = Stamp.serverOf(loaded.mark());
+        return client.isConnectedTo(server) ? null : server;
     }
 
     /** The node takes no more from an outdated save than that holds, so it asks for a count. */
@@ -603,6 +634,7 @@ public final class InventorySession implements AutoCloseable {
     }
 
     private void opened(Stamp loaded, Map<String, Object> result) {
+        askedServer = null;
         saver.opened();
         if (hasEnded()) {
             return;
@@ -713,6 +745,11 @@ public final class InventorySession implements AutoCloseable {
 
     private SiloMeshException reopenedError() {
         return SiloMeshException.refused("SCOPE_CLOSED", scope + " has been opened again");
+    }
+
+    private SiloMeshException closedEarlyError() {
+        return SiloMeshException.refused("SCOPE_CLOSED", "the game has closed the session of " + scope + " before it was ready,"
+                + " as at a quick logout. That is no fault; handle the failures of ended(), which leave this case out");
     }
 
     private SiloMeshException closedError() {

@@ -622,6 +622,12 @@ public final class SiloMeshClient implements SyncProvider, AutoCloseable {
         }
     }
 
+    /** Whether the client is connected to the node of this server. */
+    boolean isConnectedTo(String serverId) {
+        Connection current = connection;
+        return current != null && current.node().serverId().equals(serverId);
+    }
+
     private synchronized void startReconciler() {
         if (!lentStores.isEmpty() && connection != null) {
             workers.start("reconciler", new StoreReconciler(this, lentStores, transport, connection.attendant()));

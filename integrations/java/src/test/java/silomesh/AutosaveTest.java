@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -162,6 +163,9 @@ final class AutosaveTest extends NodeFixture {
         command("stop");
         InventorySession session = InventorySession.open(mesh, Scope.player("away"), loaded.stamp, loaded);
         until(() -> session.whyNotReady().orElseThrow().contains("server b"));
+        assertEquals("This inventory is waiting for server b, which had it last.", session.whyNotReady().orElseThrow(),
+                "the server is named before the node has given up on it");
+        until(() -> session.whyNotReady().orElseThrow().contains("once server b is back"));
         Exception refusal = assertThrows(ExecutionException.class, () -> await(session.storage("away").insert(GEM, 1)));
         assertEquals("CONFLICT: " + session.whyNotReady().orElseThrow(), refusal.getCause().getMessage());
 
@@ -173,6 +177,20 @@ final class AutosaveTest extends NodeFixture {
         until(() -> await(mesh.storage("away").quantity(GEM)) == 0);
         assertEquals(List.of(64L, 0, Optional.empty()), List.of(loaded.count(GEM), loaded.saves, session.whyNotReady()));
         command("stop");
+    }
+
+    @Test
+    void aSaveOfThisServerNamesNoServerToWaitFor() throws Exception {
+        Pocket pocket = gems(64);
+        await(open(mesh, Scope.player("home"), pocket).storage("home").insert(GEM, 10));
+        Pocket loaded = pocket.saved();
+        InventorySession session = InventorySession.open(mesh, Scope.player("home"), loaded.stamp, loaded);
+        Set<String> sentences = new HashSet<>();
+        until(() -> {
+            session.whyNotReady().ifPresent(sentences::add);
+            return session.isReady();
+        });
+        assertEquals(Set.of("This inventory is still being connected to the storages."), sentences);
     }
 
     private static Pocket gems(long count) {

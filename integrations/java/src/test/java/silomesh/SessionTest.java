@@ -70,6 +70,26 @@ final class SessionTest extends NodeFixture {
     }
 
     @Test
+    void quickLogout() throws Exception {
+        Pocket pocket = new Pocket(Map.of(GOLD_KEY, 1L));
+        InventorySession unanswered = begin("quick", pocket);
+        unanswered.close();
+        pocket.nextSave = new CompletableFuture<>();
+        InventorySession unsaved = begin("quick", pocket);
+        until(() -> pocket.saves > 0);
+        unsaved.close();
+        pocket.nextSave.complete(null);
+        for (InventorySession session : List.of(unanswered, unsaved)) {
+            assertEquals("succeeded with null", codeOf(session.ended()), "a logout is no failure");
+            assertEquals("SCOPE_CLOSED: the game has closed the session of player:quick before it was ready, as at a quick"
+                    + " logout. That is no fault; handle the failures of ended(), which leave this case out",
+                    await(session.ready().handle((ready, failure) -> failure.getCause().getMessage())),
+                    "whoever waits for the session is released, and learns why");
+        }
+        assertEquals(1L, await(open("quick", pocket.saved()).storage("quick").insert(GOLD, 1)), "the next login works");
+    }
+
+    @Test
     void unloadedChest() throws Exception {
         Pocket chest = new Pocket(Map.of(GOLD_KEY, 5L));
         Scope scope = Scope.world("unloaded");

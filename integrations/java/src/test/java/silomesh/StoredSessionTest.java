@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -74,6 +75,16 @@ final class StoredSessionTest extends NodeFixture {
         mesh.close(PATIENCE);
         assertEquals(7, link.read(scope).orElseThrow().state()[0], "closing the client writes the last save");
         assertTrue(link.read(scope).orElseThrow().isSettled());
+    }
+
+    @Test
+    void aQuickLogoutEndsTheSessionWithoutAFailure() throws Exception {
+        InventorySession session = InventorySession.builder(mesh, scope).load(link, purse);
+        session.close();
+        assertEquals(List.of("SCOPE_CLOSED", "succeeded with null"), List.of(codeOf(session.ready()), codeOf(session.ended())));
+        Purse next = new Purse();
+        await(InventorySession.builder(mesh, scope).load(link, next).ready());
+        assertEquals(64, next.gems);
     }
 
     @Test
