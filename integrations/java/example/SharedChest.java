@@ -28,6 +28,9 @@ public final class SharedChest implements Inventory {
 
         /** Writes the player to disk. */
         public void save() {}
+
+        /** Disconnects the player, and tells the operator why. */
+        public void kick(Throwable reason) {}
     }
 
     public final InventorySession session;
@@ -41,6 +44,10 @@ public final class SharedChest implements Inventory {
                 .requireThread(player::isOnGameThread)
                 .open(player.stamp, this);
         vault = session.storage("vault");
+        session.ended().exceptionally(failure -> {
+            player.kick(failure);
+            return null;
+        });
     }
 
     @Override

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * every numbered request and to every poll.
  */
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
-abstract class NodeFixture {
+public abstract class NodeFixture {
     static final Duration PATIENCE = Duration.ofMinutes(2);
     static final TickExecutor GAME = new TickExecutor();
 
@@ -31,7 +31,7 @@ abstract class NodeFixture {
     static Path tokenFile;
     private static Process node;
 
-    SiloMeshClient mesh;
+    protected SiloMeshClient mesh;
 
     @BeforeAll
     static void startNode(@TempDir Path directory) throws Exception {
@@ -63,7 +63,7 @@ abstract class NodeFixture {
     }
 
     /** Reports an autosave that is on disk at once, except for these scopes. */
-    static CompletableFuture<Void> autosave(SiloMeshClient client, Scope... missed) {
+    protected static CompletableFuture<Void> autosave(SiloMeshClient client, Scope... missed) {
         return client.autosave(() -> CompletableFuture.completedFuture(List.of(missed)));
     }
 
@@ -73,13 +73,13 @@ abstract class NodeFixture {
         return node.inputReader().readLine();
     }
 
-    <T> T await(CompletableFuture<T> future) throws Exception {
+    protected <T> T await(CompletableFuture<T> future) throws Exception {
         mesh.flush();
         return GAME.await(future, PATIENCE);
     }
 
     /** Ticks until the condition holds. The timeout of the test ends a wait in vain. */
-    void until(Callable<Boolean> isSo) throws Exception {
+    protected void until(Callable<Boolean> isSo) throws Exception {
         while (!isSo.call()) {
             GAME.runPending();
             Thread.sleep(20);
