@@ -15,7 +15,7 @@ public record Scope(String kind, String id) {
         return new Scope("world", id);
     }
 
-    /** A player, with the inventory. */
+    /** A player, with the inventory. If each server keeps its own inventory of a player, add the server to the id. */
     public static Scope player(String id) {
         return new Scope("player", id);
     }
