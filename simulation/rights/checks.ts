@@ -1,3 +1,4 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
 import { isUpTo } from '../../src/state/model/fold.js'
 import type { Mesh } from './mesh.js'
 import type { Server } from './server.js'
@@ -23,8 +24,11 @@ export class Failure extends Error {
   }
 }
 
-/** It returns if the failure has an excuse, so that the other checks still run. A wrong count gives its `surplus`, which may be negative. */
-export type Fail = (check: Check, message: string, surplus?: number) => void
+/**
+ * It returns if the failure has an excuse, so that the other checks still run. A wrong count gives its `surplus`, which may be negative.
+ * Grants that were never made also give their `writer`.
+ */
+export type Fail = (check: Check, message: string, surplus?: number, writer?: ReplicaId) => void
 
 /** Checks what must hold after every step (invariant W23). */
 export function checkStep(mesh: Mesh, changed: Server | undefined, fail: Fail): void {
@@ -54,7 +58,8 @@ function checkCells(
   const namesFormer = table.counters.receivers(row).some((receiver) => isUpTo(receiver, replica))
   const covered = namesFormer || mayBeRedirected ? coverableDebt(mesh, name) : 0
   const made = books.sum('grant', books.upTo(replica, ownReplica.known)) + covered
-  if (written > made) fail('minted', `${replica} has written grants of ${written}, and made ${made}`)
+  if (written > made)
+    fail('minted', `${replica} has written grants of ${written}, and made ${made}`, written - made, replica)
 }
 
 /**

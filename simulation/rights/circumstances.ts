@@ -5,6 +5,7 @@ import type { Books, MoveKind, Moves } from './books.js'
 import type { Oversight } from './oversights.js'
 import { Proposals, reclaimsIn } from './proposals.js'
 import { Redirects } from './redirects.js'
+import { RivalFolds } from './rival-folds.js'
 import type { Server } from './server.js'
 import type { StrongLog } from './strong-log.js'
 
@@ -51,6 +52,7 @@ export class Circumstances {
   readonly oversights: Oversight<Circumstance>[] = []
   readonly redirects = new Redirects()
   private readonly proposals: Proposals
+  private readonly rivalFolds: RivalFolds
   /** The last replica of each retirement. */
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
@@ -73,6 +75,7 @@ export class Circumstances {
     log: StrongLog,
   ) {
     this.proposals = new Proposals(log)
+    this.rivalFolds = new RivalFolds(books)
   }
 
   /** Whether another server has inherited a replica that was claimed. */
@@ -160,6 +163,7 @@ export class Circumstances {
     this.folded.set(at.replica, moves)
     const taken = at.partition.replicas().flatMap(({ replica }) => (isUpTo(replica, last) ? replica : []))
     this.foldedReplicas.set(at.replica, [...(this.foldedReplicas.get(at.replica) ?? []), ...taken])
+    this.rivalFolds.note(at, last)
     this.reclaimed(at, last)
   }
 
@@ -249,7 +253,7 @@ export class Circumstances {
   /**
    * The heir gets the claimed rights too, and settles the former replicas' provisional withdrawals a second time.
    * If the claimant also folds those replicas, a loan or a withdrawal that both folds carry counts twice,
-   * and both servers inherit what those replicas had borrowed.
+   * and both servers inherit what those replicas had borrowed. A server that inherits both folds writes such a loan twice.
    */
   private overlookedClaim(hole: Circumstance, claimant: ReplicaId): void {
     const isFormer = (by: ReplicaId) => by !== claimant && isUpTo(by, claimant)
@@ -272,6 +276,7 @@ export class Circumstances {
       claimant,
       moves: (books) => books.madeBy(isFormer, 'overdraw') | foldedByBoth(books, 'grant') | borrowed(books),
       repeatedWithdrawals: (books) => foldedByBoth(books, 'withdraw'),
+      carriedTwice: (holder) => this.rivalFolds.carriedTwice(claimant, holder),
     })
   }
 

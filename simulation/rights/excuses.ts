@@ -1,3 +1,4 @@
+import type { ReplicaId } from '../../src/base/model/identity.js'
 import type { Check } from './checks.js'
 import type { Circumstance } from './circumstances.js'
 import type { Mesh } from './mesh.js'
@@ -16,11 +17,11 @@ export const EXCUSES: Excuses = {
   'diverged-copies': ['stuck'],
   'unknown-holder': TOO_MANY,
   'outdated-report': TOO_MANY,
-  'claim-and-retirement': [...TOO_MANY, 'stuck'],
+  'claim-and-retirement': [...TOO_MANY, 'stuck', 'minted'],
   'lost-reclaim': TOO_MANY,
   'lost-fold': TOO_MANY,
   // The result is that of any other claim which a retirement overlooks.
-  'only-newcomers': [...TOO_MANY, 'stuck'],
+  'only-newcomers': [...TOO_MANY, 'stuck', 'minted'],
 }
 
 /** A wrong count is excused only up to the amount that the holes have overlooked. */
@@ -29,6 +30,7 @@ export function excuseFor(
   surplus: number | undefined,
   { books, circumstances }: Mesh,
   excuses: Excuses,
+  writer?: ReplicaId,
 ): Circumstance | undefined {
   const holes = [...circumstances.found].filter((circumstance) => excuses[circumstance]?.includes(check))
   // A withdrawal that counts twice can leave a debt, which keeps provisional withdrawals open (W4).
@@ -37,6 +39,16 @@ export function excuseFor(
       if (excuses[hole] && repeated && books.stock < books.sum('withdraw', repeated(books))) return hole
   if (surplus === undefined) return holes[0]
   const oversights = circumstances.oversights.filter(({ hole }) => holes.includes(hole))
+  if (check === 'minted') {
+    // The books follow only one of the two branches of a restored replica's writes, so they give no bound.
+    if (holes.includes('unnoticed-restore')) return 'unnoticed-restore'
+    let twice = 0n
+    for (const { carriedTwice, hole } of oversights) {
+      if (carriedTwice && writer) twice |= carriedTwice(writer)
+      if (surplus <= books.sum('grant', twice)) return hole
+    }
+    return undefined
+  }
   return Math.abs(surplus) <= explainedBy(oversights, books, surplus > 0 ? 'surplus' : 'deficit')
     ? holes[0]
     : undefined

@@ -11,6 +11,8 @@ export interface Oversight<Hole> {
   readonly forgottenMoves?: (books: Books) => Moves
   /** The withdrawals that two rival folds both subtract. */
   readonly repeatedWithdrawals?: (books: Books) => Moves
+  /** The moves that a replica's cell has twice, because it has inherited both rival folds. */
+  readonly carriedTwice?: (holder: ReplicaId) => Moves
 }
 
 /** The most items by which these oversights can falsify a count. A move or claim that several of them have hidden counts once. */

@@ -55,8 +55,8 @@ export async function play(
   const repeats = new Repeats(mesh)
   const history: Step[] = []
   const excused = new Set<Circumstance>()
-  const fail: Fail = (check, message, surplus) => {
-    const excuse = excuseFor(check, surplus, mesh, excuses)
+  const fail: Fail = (check, message, surplus, writer) => {
+    const excuse = excuseFor(check, surplus, mesh, excuses, writer)
     if (!excuse) throw new Failure(check, message)
     excused.add(excuse)
   }

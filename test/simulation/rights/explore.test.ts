@@ -8,6 +8,8 @@ import { play } from '../../../simulation/rights/play.js'
 import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
 import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
+import type { CounterValue } from '../../../src/state/model/cell.js'
+import { FoldIndex } from '../../../src/state/partition/fold-index.js'
 import { HISTORIES } from './histories.js'
 
 const YEAR_MS = 365 * 86_400_000
@@ -83,6 +85,87 @@ t.test('two rival folds excuse no loan that was lost with its disk', async (t) =
   )
   t.equal((await replay(steps)).failure, undefined)
   t.equal(withOneMinted.failure?.check, 'doubled')
+})
+
+/**
+ * The last write of a@1 is a move that reaches c late, and c inherits a@1 and then its claimant a@2. The cell of a@2 has such a move too:
+ * either it has folded that write, or it has missed it and made the same move itself.
+ */
+function inheritingBoth(move: string, claimant: 'folds' | 'repeats'): string {
+  const [load, ownMove] = claimant === 'folds' ? ['send c a a@1;', ''] : ['', `${move};`]
+  return `deposit b 4; grant b a 4; commit b; send b a; start d; link d a; ${move}; commit a; send a d; wipe a;
+    propose b a@1; start a; link a b; link a c; commit a; send a b; commit b; send a c; commit c; send b a;
+    send c a; tell b a; tell c a; link d c; send d c a@1; commit c; cut d c; ${load} wait a; tick a; age a;
+    tick a; commit a; commit a; ${ownMove} tick a; commit a; apply b; apply c; report c; link d a;
+    send a d a@2; wipe a; start a; link a b; link a c; report b; apply a; report a; commit a; send a b a@3;
+    send a c a@3; apply b; report b; apply c; tick c; wipe a; propose c a@3; start a; link a b`
+}
+
+t.test('no heir can tell whether a claimant has folded a move or has made one like it', async (t) => {
+  for (const [move, kind] of [
+    ['grant a b 1', 'grant'],
+    ['withdraw a 1', 'withdraw'],
+    ['deposit a 1', 'deposit'],
+  ] as const) {
+    const after = async (claimant: 'folds' | 'repeats') => {
+      const { failure, mesh } = await replay(inheritingBoth(move, claimant))
+      const { books, log, running } = mesh
+      const { journal, quantity } = running.get('c')!
+      t.equal(failure, undefined)
+      // The moves beside each delta are the explorer's own notes.
+      const records = journal.records.map((record) => ('delta' in record ? record.delta : record))
+      const ofName = books.madeBy((by) => by.startsWith('a@'))
+      return { known: [records, log.entries], made: books.sum(kind, ofName), error: quantity - books.stock }
+    }
+    const [once, twice] = [await after('folds'), await after('repeats')]
+    t.strictSame(once.known, twice.known, move)
+    t.strictSame([once.made, twice.made], [1, 2])
+    t.equal(twice.error, 0, 'an heir that counted the move once would be wrong here')
+  }
+})
+
+t.test('a server that inherits two rival folds may repeat the loans of both, and no other', async (t) => {
+  const afterMinting = async (steps: string, name: string, heals = true) => {
+    const history = function* ({ running }: Mesh) {
+      yield* parseHistory(`${steps}; deposit ${name} 2`)
+      const { entry, partition } = running.get(name)!
+      partition.own.grant(entry!, 'b@1', 1)
+      yield* parseHistory(`commit ${name}`)
+    }
+    return (await play(history, { excuses: EXCUSES, heals })).failure?.message
+  }
+  const steps = inheritingBoth('grant a b 1', 'folds')
+  const inherited = `${steps}${'; calm'.repeat(12)}`
+  t.equal(await afterMinting(inherited, 'c'), 'c@1 has written grants of 3, and made 1')
+  t.equal(await afterMinting(inherited, 'd'), 'd@1 has written grants of 1, and made 0')
+  t.equal(
+    await afterMinting(`${steps}; deposit c 1; commit c; tick c; commit c`, 'c', false),
+    'c@1 has written grants of 2, and made 1',
+    'the heir has only its own fold so far',
+  )
+  const { failure, mesh } = await replay(`${inherited}; wipe c; start c`)
+  t.strictSame([failure, mesh.running.get('c')!.rights], [undefined, 3], 'its successor has both folds too')
+})
+
+t.test('rival folds do not excuse an heir whose fold adds to a loan', async (t) => {
+  t.teardown(
+    override(
+      FoldIndex.prototype,
+      'valueToWrite',
+      (original) =>
+        function (entry, number, value) {
+          const whole: CounterValue = original.call(this, entry, number, value)
+          const isSecondFold =
+            this.self!.folds.length > 1 && [...this.rowsToReclaim(entry, number)].length > 0
+          if (!isSecondFold) return whole
+          return { ...whole, granted: whole.granted.map(([to, amount]) => [to, Number(amount) + 1] as const) }
+        },
+    ),
+  )
+  const failureIf = async (claimant: 'folds' | 'repeats') =>
+    (await replay(inheritingBoth('grant a b 1', claimant))).failure?.message
+  t.equal(await failureIf('folds'), 'c@1 has written grants of 3, and made 1')
+  t.equal(await failureIf('repeats'), 'c@1 has written grants of 3, and made 2', 'no loan is in both folds')
 })
 
 t.test('a holder under a reused name is unknown only if the reclaim was proposed without it', async (t) => {

@@ -10,6 +10,14 @@ const SPENT_LOAN = 'deposit b 2; grant b a 2; calm; withdraw a 2; calm; wipe a; 
 /** Only c keeps the lender's redirected grant, and only a keeps the cell that includes the borrower's. */
 const REDIRECT = 'tick a; commit a; send a b; tick b; commit b; send b c b@1; commit c; restore b'
 
+/** The claimant a@4 and the heir c have both folded a loan of a@1. */
+const RIVAL_FOLDS = `deposit a 2; grant a b 1; commit a; start e; link e a; send a c a@1; apply e; wipe a;
+  start a; link a c; link a e; send c a a@1; send a e a@1; wipe a; start a; link a c;
+  commit a; send a c a@3; wipe a; start a; link a e; send e a a@1; wait a; tick a; age a;
+  tick a; commit a; commit a; withdraw a 2; commit a; start d; link d a; send a d;
+  retire c a@3; commit c; apply b; report b; report c; apply b; report b; apply c; tick c;
+  commit c; tick c; commit c; send c b; link d b; send d b`
+
 /** Histories that have doubled items or put them out of reach, each with the excuses that it still needs. */
 export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumstance[] }>> = {
   'a claim before the member list is loaded': {
@@ -299,12 +307,25 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
   },
   'a loan that both a claimant and an heir have folded': {
     needs: ['unknown-holder'],
-    steps: `deposit a 2; grant a b 1; commit a; start e; link e a; send a c a@1; apply e; wipe a;
-      start a; link a c; link a e; send c a a@1; send a e a@1; wipe a; start a; link a c;
-      commit a; send a c a@3; wipe a; start a; link a e; send e a a@1; wait a; tick a; age a;
-      tick a; commit a; commit a; withdraw a 2; commit a; start d; link d a; send a d;
-      retire c a@3; commit c; apply b; report b; report c; apply b; report b; apply c; tick c;
-      commit c; tick c; commit c; send c b; link d b; send d b`,
+    steps: RIVAL_FOLDS,
+  },
+  'an heir that inherits a replica, and then the claimant that has folded its loan': {
+    needs: ['claim-and-retirement'],
+    steps: `deposit b 2; grant b a 2; commit b; send b a; grant a b 1; commit a; send a c; wipe a;
+      propose b a@1; start a; link a b; link a c; commit a; send a b; commit b; send b a b@1;
+      send b a c@1; tell b a; send a c; commit c; send c a a@1; tell c a; wait a; tick a; age a;
+      tick a; commit a; commit a; tick a; commit a; apply b; apply c; report c; start d;
+      link d a; send a d; wipe a; start a; wipe a; start a; wipe a; start a; link a b; link a c;
+      report b; apply a; report a; commit a; send a b a@5; send a c a@5; apply b; report b;
+      apply c; collect b; tick c; wipe a; propose c a@5; start a; link a b`,
+  },
+  'the same among newcomers': {
+    needs: ['only-newcomers', 'unknown-holder'],
+    steps: `${RIVAL_FOLDS}; wipe a; retire b a@4`,
+  },
+  'a claimant that inherits the heir of its former replica': {
+    needs: ['only-newcomers', 'unknown-holder'],
+    steps: `${RIVAL_FOLDS}; calm; calm; calm; calm; wipe c; retire b c@1`,
   },
   'an heir whose only source has merged writes beyond the final number': {
     needs: [],
