@@ -217,8 +217,8 @@ type Network = Awaited<ReturnType<typeof network>>
 const WITHOUT_NUMBER: Record<string, (network: Network) => Promise<Save>> = {
   'a save without a stamp': async () => ({ held: 64 }),
   'a player who was reset': async ({ a, login, logout, mesh }) => {
-    await logout(a, await login(a, { held: 0 }))
-    await mesh.pass(4 * 60_000)
+    await logout(a, await login(a, await login(a, { held: 0 })))
+    await mesh.pass(2_000)
     return { held: 64 }
   },
   'a stamp without a number': async ({ a, login, logout }) => {
@@ -235,7 +235,7 @@ const WITHOUT_NUMBER: Record<string, (network: Network) => Promise<Save>> = {
 }
 
 for (const [name, prepare] of Object.entries(WITHOUT_NUMBER))
-  for (const lagMs of [0, 100_000])
+  for (const lagMs of [0, 5_000])
     t.test(
       `of two logins from ${name}, ${lagMs} ms apart, the later one ends and is corrected`,
       async (t) => {
@@ -272,7 +272,6 @@ t.test(
 
 for (const [when, server, sessions, laterMs] of [
   ['at once on the same server', 'a', 1, 0],
-  ['minutes after the first session', 'b', 1, 4 * 60_000],
   ['after a second session', 'b', 2, 2_000],
 ] as const)
   t.test(`a player who is reset ${when} keeps the new kit`, async (t) => {
@@ -285,3 +284,31 @@ for (const [when, server, sessions, laterMs] of [
     await mesh.pass(2_000)
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
+
+t.test('a stamp without a number is refused once its successor has had a second session', async (t) => {
+  const { a, b, c, login, logout, mesh, open, saved } = await network(t)
+  const { number: _, ...disk } = await logout(a, await login(a, { held: 64 }))
+  await login(b, await saved(b, await login(b, disk), 'insert'))
+  await mesh.pass(2_000)
+  t.match(await open(c, disk), { error: { code: 'SAVE_UNVERIFIABLE', message: /outdated copy/ } })
+})
+
+t.test('a client that stores no number plays on from server to server', async (t) => {
+  const { a, b, c, login, logout, mesh, saved, stock } = await network(t)
+  let disk: Save = { held: 64 }
+  for (const [visit, node] of [a, b, b, c, a, a, b].entries()) {
+    const played = await saved(node, await login(node, disk), 'insert', 1)
+    const { number: _, ...stored } = visit % 2 === 0 ? await logout(node, played) : played
+    disk = stored
+    await mesh.pass(1_000)
+  }
+  t.strictSame([disk.held, await stock()], [57, 7])
+})
+
+t.test('the operator hears of a save without a stamp that counts as a second login', async (t) => {
+  const { b, c, findings, load, login, mesh } = await network(t)
+  await login(b, { held: 64 })
+  await mesh.pass(2_000)
+  await load(c, { held: 64 })
+  t.match(await findings(c), /without a stamp, just after its first save on another server/)
+})

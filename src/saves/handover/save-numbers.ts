@@ -15,18 +15,14 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
-import { parseSaveMark, type SaveMark, SESSION_ID_BYTES } from '../core/save-mark.js'
+import { type FirstLine, firstLine } from '../core/first-line.js'
+import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
 const MAX_NUMBERED_SAVES = 500_000
 const MINUTE_MS = 60_000
-/**
- * For this long after the first save of a line, a login elsewhere may have read the save before it. A correction reads the
- * ledgers from `MAX_CLOCK_STEP_MS` before that login, which must include all moves of the first session.
- */
-const SAME_SAVE_MINUTES = 3
 /** The length of a value that names the session of an engine. One with a logout is longer. */
 const ENGINE_FIELDS = 6
 const ENDED = 'ended:'
@@ -117,23 +113,16 @@ export class SaveNumbers {
     return this.recordedValues(scope).map(numberIn)
   }
 
-  /**
-   * The first number of an engine's save that has none to follow. It depends only on the `origin`, which identifies that save,
-   * so two logins from it are twins whether or not their servers have heard of each other. A later use of the origin, as by a
-   * player who was reset, gets a line of its own.
-   */
-  firstAfter(scope: string, origin: string): SaveNumber {
+  /** See `firstLine`. */
+  firstLineFrom(scope: string, origin: string): FirstLine {
     const { host, partition } = this.parts
     const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
-    const earliest = host.environment.clock.wallMs() / MINUTE_MS - SAME_SAVE_MINUTES
-    const hasJustBegunElsewhere = ([, , number, minute, replica]: ObjectValue) =>
-      number === 1 && (minute as number) > earliest && replica !== own
-    const recorded = this.recordedValues(scope)
-    for (let use = 0; ; use++) {
-      const line = contentHash(`${use} ${origin}`).slice(0, 2 * SESSION_ID_BYTES)
-      if (recorded.filter((value) => value[1] === line).every(hasJustBegunElsewhere))
-        return { line, number: 1 }
-    }
+    const recorded = this.recordedValues(scope).map((value) => ({
+      ...numberIn(value),
+      recordedMs: (value[3] as number) * MINUTE_MS,
+      isOwn: value[4] === own,
+    }))
+    return firstLine(origin, recorded, host.environment.clock.wallMs())
   }
 
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */

@@ -77,17 +77,16 @@ export class OutdatedStamps {
   }
 
   /**
-   * A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. One that
-   * has joined the line of a twin will be corrected.
+   * A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. That
+   * also goes for one that has become a twin, and a client that stores no number escapes its correction.
    */
   reportUnstamped(scope: string, given: SaveNumber): void {
     const recorded = this.parts.numbers.of(scope)
-    if (recorded.length === 0 || recorded.some(({ line }) => line === given.line)) return
-    this.parts.outdated.report(
-      'outdated',
-      { scope },
-      `${scope} was opened without a stamp, although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice`,
-    )
+    if (recorded.length === 0) return
+    const finding = recorded.some(({ line }) => line === given.line)
+      ? 'just after its first save on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
+      : 'although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice'
+    this.parts.outdated.report('outdated', { scope }, `${scope} was opened without a stamp, ${finding}`)
   }
 
   /**

@@ -351,8 +351,9 @@ export class RemoteSessions {
     // Only the first request of a claim is checked, because a later login may take the save from one that waits.
     const isChecked = ofSession && !(options.claimed && this.pendingOpens.has(key))
     const dated = options.claimed ? undefined : datedSave(mark, number)
-    const isReplaced =
-      isBehind(number, numbers.of(key)) || (dated && numbers.isContested(dated.mark, dated.number))
+    const isReplaced = number
+      ? isBehind(number, numbers.of(key)) || (dated && numbers.isContested(dated.mark, dated.number))
+      : ofSession && !options.claimed && numbers.firstLineFrom(key, ofSession.checkpoint.text).isFurtherUse
     if (isChecked && isReplaced && !outdated.wasReplaced(ofSession)) outdated.replaced(ofSession)
     const isOutdated = ofSession !== undefined && outdated.has(ofSession)
     return this.performOpen({
@@ -639,7 +640,7 @@ export class RemoteSessions {
     const saveNumber =
       follows && !isOutdated
         ? { line: follows.line, number: follows.number + (keepsNumber ? 0 : 1) }
-        : this.firstNumber(login)
+        : { line: this.newLine(login), number: 1 }
     if (!claimed && !login.mark) this.outdatedStamps.reportUnstamped(scope, saveNumber)
     const { facts } = beginMark(this.parts, scope, 'managed', {
       stage,
@@ -667,12 +668,12 @@ export class RemoteSessions {
   }
 
   /** A store's revision admits only one of two logins from a save, and a new chest is not loaded by two servers at once. */
-  private firstNumber({ claimed, mark, scope }: Login): SaveNumber {
+  private newLine({ claimed, mark, scope }: Login): string {
     const { host, numbers } = this.parts
-    if (!claimed && mark)
-      return numbers.firstAfter(scope, (mark.kind === 'manual' ? mark : mark.checkpoint).text)
-    if (!claimed && 'player' in scopeOfKey(scope)) return numbers.firstAfter(scope, scope)
-    return { line: Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex'), number: 1 }
+    const checkpoint = mark?.kind === 'manual' ? mark : mark?.checkpoint
+    if (!claimed && (checkpoint || 'player' in scopeOfKey(scope)))
+      return numbers.firstLineFrom(scope, checkpoint?.text ?? scope).line
+    return Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
   }
 
   private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {

@@ -1,0 +1,47 @@
+/**
+ * Chooses the line for the save of an engine that has no number to follow. The line is a hash of the save's *origin*, which is its
+ * mark, or the scope of a player without a stamp. Two logins from that save are therefore twins, whether or not their servers
+ * have heard of each other (invariant U22).
+ */
+
+import { contentHash } from '../../base/util/content-hash.js'
+import { SESSION_ID_BYTES } from './save-mark.js'
+import { NUMBER_KEPT_MS, type SaveNumber } from './save-number.js'
+
+/**
+ * For this long after the first save of a line, a login elsewhere may have read the save before it. A correction reads the
+ * ledgers from `MAX_CLOCK_STEP_MS` before that login, which must include all moves of the first session.
+ */
+const SAME_SAVE_MS = 3 * 60_000
+/** A server keeps only two lines of a scope, so this many uses of an origin may have been forgotten while a later one is known. */
+const FORGOTTEN_USES = 8
+
+export interface RecordedNumber extends SaveNumber {
+  /** The wall time of its server, rounded down to a minute. */
+  readonly recordedMs: number
+  readonly isOwn: boolean
+}
+
+export interface FirstLine {
+  readonly line: string
+  /** Whether an earlier line has begun from this origin, and the session cannot be a twin of its first one. */
+  readonly isFurtherUse: boolean
+}
+
+export function firstLine(origin: string, recorded: readonly RecordedNumber[], nowMs: number): FirstLine {
+  // A line whose numbers have expired must not begin again, or the saves of two lives of a player would correct each other.
+  const period = Math.floor(nowMs / NUMBER_KEPT_MS)
+  const lineOf = (when: number, use: number) =>
+    contentHash(`${when} ${use} ${origin}`).slice(0, 2 * SESSION_ID_BYTES)
+  if (recorded.length === 0) return { line: lineOf(period, 0), isFurtherUse: false }
+
+  const linesIn = (when: number) =>
+    Array.from({ length: recorded.length + FORGOTTEN_USES }, (_, use) => lineOf(when, use))
+  const numbersOf = (line: string) => recorded.filter((each) => each.line === line)
+  const hasJustBegunElsewhere = ({ isOwn, number, recordedMs }: RecordedNumber) =>
+    number === 1 && !isOwn && nowMs - recordedMs < SAME_SAVE_MS
+  const used = [period - 1, period, period + 1].flatMap(linesIn).filter((line) => numbersOf(line).length > 0)
+  const ofTwin = used.find((line) => numbersOf(line).every(hasJustBegunElsewhere))
+  if (ofTwin) return { line: ofTwin, isFurtherUse: false }
+  return { line: linesIn(period).find((line) => !used.includes(line))!, isFurtherUse: used.length > 0 }
+}

@@ -1,0 +1,46 @@
+import t from 'tap'
+import { firstLine } from '../../src/saves/core/first-line.js'
+import { NUMBER_KEPT_MS } from '../../src/saves/core/save-number.js'
+
+const ORIGIN = 'player:ann'
+const MINUTE_MS = 60_000
+const NOW_MS = 700.5 * NUMBER_KEPT_MS
+
+const lineAt = (nowMs: number) => firstLine(ORIGIN, [], nowMs).line
+const first = { line: lineAt(NOW_MS), number: 1, recordedMs: NOW_MS, isOwn: false }
+
+t.test('a login joins a line only while that has just begun on another server', async (t) => {
+  t.strictSame(firstLine(ORIGIN, [first], NOW_MS + 3 * MINUTE_MS - 1), {
+    line: first.line,
+    isFurtherUse: false,
+  })
+  for (const change of [{ recordedMs: NOW_MS - 3 * MINUTE_MS }, { number: 2 }, { isOwn: true }]) {
+    const { isFurtherUse, line } = firstLine(ORIGIN, [first, { ...first, ...change }], NOW_MS)
+    t.strictSame([line === first.line, isFurtherUse], [false, true], JSON.stringify(change))
+  }
+})
+
+t.test('the line of another origin is neither joined nor a use of this one', async (t) => {
+  const { isFurtherUse, line } = firstLine('another mark', [first], NOW_MS)
+  t.strictSame([line === first.line, isFurtherUse], [false, false])
+})
+
+t.test('a line whose numbers have expired does not begin again', async (t) => {
+  t.not(lineAt(NOW_MS + NUMBER_KEPT_MS), first.line)
+})
+
+t.test('a login joins a line that has begun on the other side of a change of the hash', async (t) => {
+  const [beforeMs, afterMs] = [701 * NUMBER_KEPT_MS - 1, 701 * NUMBER_KEPT_MS]
+  for (const [recordedMs, nowMs] of [
+    [beforeMs, afterMs],
+    [afterMs, beforeMs],
+  ] as const) {
+    const line = lineAt(recordedMs)
+    t.equal(firstLine(ORIGIN, [{ ...first, line, recordedMs }], nowMs).line, line)
+  }
+})
+
+t.test('a login joins the line of a reset player whose earlier one is forgotten', async (t) => {
+  const { line } = firstLine(ORIGIN, [{ ...first, number: 9 }], NOW_MS)
+  t.equal(firstLine(ORIGIN, [{ ...first, line }], NOW_MS).line, line)
+})
