@@ -38,9 +38,10 @@ export class RivalFolds {
       // A fold that covers the claimant too only passes the claimant's fold on.
       if (last === claimant || !isUpTo(last, claimant)) continue
       if (by === claimant) ofClaimant |= moves
-      else ofHeirs |= moves
+      else if (!isUpTo(by, claimant)) ofHeirs |= moves
     }
-    return ofClaimant & ofHeirs
+    // A loan to the holder itself cancels out in its cell.
+    return ofClaimant & ofHeirs & ~this.books.lentTo((borrower) => borrower === holder)
   }
 
   /** The replica's own folds, and those that it has inherited through any number of successors. */

@@ -124,22 +124,49 @@ t.test('no heir can tell whether a claimant has folded a move or has made one li
   }
 })
 
-t.test('a server that inherits two rival folds may repeat the loans of both, and no other', async (t) => {
-  const afterMinting = async (steps: string, name: string, heals = true) => {
-    const history = function* ({ running }: Mesh) {
-      yield* parseHistory(`${steps}; deposit ${name} 2`)
-      const { entry, partition } = running.get(name)!
-      partition.own.grant(entry!, 'b@1', 1)
-      yield* parseHistory(`commit ${name}`)
-    }
-    return (await play(history, { excuses: EXCUSES, heals })).failure?.message
+/** Returns the failure after a server has written grants that it never made. */
+async function afterMinting(steps: string, name: string, { amount = 1, heals = true, to = 'b@1' } = {}) {
+  const history = function* ({ running }: Mesh) {
+    yield* parseHistory(`${steps}; deposit ${name} ${amount + 1}`)
+    const { entry, partition } = running.get(name)!
+    partition.own.grant(entry!, to, amount)
+    yield* parseHistory(`commit ${name}`)
   }
+  return (await play(history, { excuses: EXCUSES, heals })).failure?.message
+}
+
+/** Server b retires a replica of a, whose replacement reaches only a new server and claims it too. */
+function claimedAndInherited(replica: string): string {
+  const rounds = (count: number) => '; round'.repeat(count)
+  return `start d; link d a; send a d ${replica}; commit d; wipe a; retire b ${replica}${rounds(8)};
+    start a; link a d; send d a${rounds(2)}; age a${rounds(4)}; age a${rounds(3)}`
+}
+
+t.test("the fold of a claimant's own predecessor is no rival of the claimant's", async (t) => {
+  const calm = '; calm'.repeat(3)
+  const steps = `deposit a 5; grant a c 5; round; wipe a; start a${calm}; age a${calm}; age a${calm}; ${claimedAndInherited('a@2')}`
+  t.equal(
+    await afterMinting(steps, 'a', { heals: false, to: 'c@1' }),
+    'a@3 has written grants of 6, and made 5',
+  )
+})
+
+t.test('rival folds excuse no loan to the server that inherits them', async (t) => {
+  const steps = `deposit a 5; grant a b 5; round; ${claimedAndInherited('a@1')}${'; calm'.repeat(3)}; wipe a;
+    retire b a@2${'; calm'.repeat(10)}`
+  t.equal(
+    await afterMinting(steps, 'b', { amount: 6, heals: false, to: 'c@1' }),
+    'b@1 has written grants of 6, and made 5',
+  )
+})
+
+t.test('a server that inherits two rival folds may repeat the loans of both, and no other', async (t) => {
   const steps = inheritingBoth('grant a b 1', 'folds')
   const inherited = `${steps}${'; calm'.repeat(12)}`
   t.equal(await afterMinting(inherited, 'c'), 'c@1 has written grants of 3, and made 1')
   t.equal(await afterMinting(inherited, 'd'), 'd@1 has written grants of 1, and made 0')
   t.equal(
-    await afterMinting(`${steps}; deposit c 1; commit c; tick c; commit c`, 'c', false),
+    await afterMinting(`${steps}; deposit c 1; commit c; tick c; commit c`, 'c', { heals: false }),
     'c@1 has written grants of 2, and made 1',
     'the heir has only its own fold so far',
   )
