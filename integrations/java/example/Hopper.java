@@ -2,6 +2,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import silomesh.ContainerTransfer;
 import silomesh.ContainerTransfer.Direction;
 import silomesh.Inventory;
@@ -27,16 +28,18 @@ public final class Hopper implements Inventory {
     }
 
     public final InventorySession session;
+    private final SiloMeshClient mesh;
     private final Block block;
     private CompletableFuture<?> offer = CompletableFuture.completedFuture(null);
 
-    /** Call it once, when a player places the block. The mesh keeps the transfer until the mod deletes it. */
+    /** Call it when a player places the block, and again until it succeeds. The mesh keeps the transfer until {@link #remove}. */
     public static CompletableFuture<?> place(SiloMeshClient mesh, Block block, UUID anchor, WorldPosition position) {
         return mesh.containerTransfers().create(ContainerTransfer.of(block.id, anchor, position, Direction.INPUT));
     }
 
     /** Call it after {@link #place} and at each load of the chunk, and {@code session.close()} before the save at its unload. */
     public Hopper(SiloMeshClient mesh, Block block) {
+        this.mesh = mesh;
         this.block = block;
         session = InventorySession.open(mesh, Scope.world("hopper:" + block.id), block.stamp, this);
         session.ended().exceptionally(failure -> {
@@ -51,6 +54,11 @@ public final class Hopper implements Inventory {
             offer = session.transfer(block.id).offer(block.items);
         }
         return offer;
+    }
+
+    /** Call it when the block is broken. Until an autosave has that, a crash brings the block back, which then needs its transfer. */
+    public CompletableFuture<?> remove(Consumer<Map<Item, Long>> drop) {
+        return session.release(drop).thenCompose(released -> mesh.containerTransfers().delete(block.id));
     }
 
     @Override

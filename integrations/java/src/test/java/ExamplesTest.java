@@ -1,5 +1,6 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -91,6 +92,27 @@ final class ExamplesTest extends NodeFixture {
         loaded.write();
         await(again.session.ended());
         assertEquals(List.of(), failures);
+    }
+
+    @Test
+    void aBrokenHopperKeepsItsTransferUntilAnAutosaveHasItsRemoval() throws Exception {
+        Anchor anchor = await(mesh.anchors().create(Anchor.of(UUID.randomUUID(), "cellar", at(32))));
+        Block block = new Block();
+        await(Hopper.place(mesh, block, anchor.id(), at(33)));
+        await(Hopper.place(mesh, block, anchor.id(), at(33)));
+        Hopper hopper = new Hopper(mesh, block);
+        until(() -> block.stamp != null);
+        block.write();
+        await(hopper.session.ready());
+
+        CompletableFuture<?> removed = hopper.remove(debts -> {});
+        assertTrue(await(mesh.containerTransfers().get(block.id)).isPresent());
+        until(() -> {
+            await(autosave(mesh));
+            return removed.isDone();
+        });
+        await(removed);
+        assertFalse(await(mesh.containerTransfers().get(block.id)).isPresent());
     }
 
     @Test

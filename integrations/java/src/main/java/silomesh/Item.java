@@ -85,7 +85,7 @@ public final class Item {
      */
     public String shortId() {
         if (isUnread()) {
-            return text.split("[\\[{]|#\\p{XDigit}+$", 2)[0];
+            return text.split("[\\[{]|#\\p{XDigit}+$", 2)[0].strip();
         }
         return (String) fields().getOrDefault("shortId", fields().get("id"));
     }

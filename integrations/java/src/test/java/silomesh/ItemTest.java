@@ -37,7 +37,7 @@ final class ItemTest extends NodeFixture {
 
     @Test
     void anItemFromATextHasTheIdAsGiven() throws Exception {
-        List<String> texts = List.of("minecraft:diamond", "diamond", "sword[damage=5]", "mod:axe{n:1}", "sword{n:0x10}");
+        List<String> texts = List.of("minecraft:diamond", "diamond", "sword[damage=5]", "mod:axe{n:1}", " sword {n:0x10}");
         assertEquals(List.of("minecraft:diamond", "diamond", "sword", "mod:axe", "sword"),
                 texts.stream().map(text -> Item.of(text).id()).toList());
         assertNull(Item.of("game:\"iron ore\"").id(), "only the node reads a quoted id");
