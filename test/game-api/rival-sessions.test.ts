@@ -272,6 +272,7 @@ t.test(
 
 for (const [when, server, sessions, laterMs] of [
   ['at once on the same server', 'a', 1, 0],
+  ['just after the first logout', 'b', 1, 1_000],
   ['after a second session', 'b', 2, 2_000],
 ] as const)
   t.test(`a player who is reset ${when} keeps the new kit`, async (t) => {
@@ -310,5 +311,17 @@ t.test('the operator hears of a save without a stamp that counts as a second log
   await login(b, { held: 64 })
   await mesh.pass(2_000)
   await load(c, { held: 64 })
-  t.match(await findings(c), /without a stamp, just after its first save on another server/)
+  t.match(await findings(c), /without a stamp, while its first session was open on another server/)
 })
+
+t.test(
+  'a first session that has closed is still the twin of one that had loaded the same save',
+  async (t) => {
+    const { b, c, call, load, login, logout, mesh, saved, stock } = await network(t)
+    const second = await load(c, { held: 64 })
+    await logout(b, await saved(b, await login(b, { held: 64 }), 'insert', 40))
+    await mesh.pass(2_000)
+    t.match(await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }), ENDED)
+    t.strictSame([(await login(c, second)).held, await stock()], [24, 40])
+  },
+)

@@ -2,12 +2,13 @@ import t from 'tap'
 import { firstLine } from '../../src/saves/core/first-line.js'
 import { NUMBER_KEPT_MS } from '../../src/saves/core/save-number.js'
 
-const ORIGIN = 'player:ann'
+const ORIGIN = { scope: 'player:ann', checkpoint: undefined }
+const STAMPED = { ...ORIGIN, checkpoint: 'a mark' }
 const MINUTE_MS = 60_000
 const NOW_MS = 700.5 * NUMBER_KEPT_MS
 
 const lineAt = (nowMs: number) => firstLine(ORIGIN, [], nowMs).line
-const first = { line: lineAt(NOW_MS), number: 1, recordedMs: NOW_MS, isOwn: false }
+const first = { line: lineAt(NOW_MS), number: 1, recordedMs: NOW_MS, isOwn: false, isClosed: false }
 
 t.test('a login joins a line only while that has just begun on another server', async (t) => {
   t.strictSame(firstLine(ORIGIN, [first], NOW_MS + 3 * MINUTE_MS - 1), {
@@ -21,7 +22,7 @@ t.test('a login joins a line only while that has just begun on another server', 
 })
 
 t.test('the line of another origin is neither joined nor a use of this one', async (t) => {
-  const { isFurtherUse, line } = firstLine('another mark', [first], NOW_MS)
+  const { isFurtherUse, line } = firstLine(STAMPED, [first], NOW_MS)
   t.strictSame([line === first.line, isFurtherUse], [false, false])
 })
 
@@ -44,3 +45,14 @@ t.test('a login joins the line of a reset player whose earlier one is forgotten'
   const { line } = firstLine(ORIGIN, [{ ...first, number: 9 }], NOW_MS)
   t.equal(firstLine(ORIGIN, [{ ...first, line }], NOW_MS).line, line)
 })
+
+t.test(
+  'a logout of the first session lets a player be reset, which a save with a mark cannot be',
+  async (t) => {
+    const closed = { ...first, isClosed: true }
+    t.not(firstLine(ORIGIN, [closed], NOW_MS).line, first.line)
+    t.equal(firstLine(ORIGIN, [closed, first], NOW_MS).line, first.line, 'a twin of it is still open')
+    const { line } = firstLine(STAMPED, [], NOW_MS)
+    t.equal(firstLine(STAMPED, [{ ...closed, line }], NOW_MS).line, line)
+  },
+)

@@ -381,7 +381,7 @@ export const CHECKS = {
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. `silo-mesh saves accept --player <id>` lets a refused one load as it is, and `--world <id>` does so for a chest.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. A save that was reset on purpose needs nothing. `silo-mesh saves accept --player <id>` lets a refused one load as it is, and `--world <id>` does so for a chest.',
       )
     if (saves?.doubled)
       yield warning(

@@ -20,6 +20,7 @@ export interface RecordedNumber extends SaveNumber {
   /** The wall time of its server, rounded down to a minute. */
   readonly recordedMs: number
   readonly isOwn: boolean
+  readonly isClosed: boolean
 }
 
 export interface FirstLine {
@@ -28,11 +29,21 @@ export interface FirstLine {
   readonly isFurtherUse: boolean
 }
 
-export function firstLine(origin: string, recorded: readonly RecordedNumber[], nowMs: number): FirstLine {
+export interface Origin {
+  readonly scope: string
+  /** The text of the save's checkpoint, unless it has no stamp. */
+  readonly checkpoint: string | undefined
+}
+
+export function firstLine(
+  { checkpoint, scope }: Origin,
+  recorded: readonly RecordedNumber[],
+  nowMs: number,
+): FirstLine {
   // A line whose numbers have expired must not begin again, or the saves of two lives of a player would correct each other.
   const period = Math.floor(nowMs / NUMBER_KEPT_MS)
   const lineOf = (when: number, use: number) =>
-    contentHash(`${when} ${use} ${origin}`).slice(0, 2 * SESSION_ID_BYTES)
+    contentHash(`${when} ${use} ${checkpoint ?? scope}`).slice(0, 2 * SESSION_ID_BYTES)
   if (recorded.length === 0) return { line: lineOf(period, 0), isFurtherUse: false }
 
   const linesIn = (when: number) =>
@@ -41,7 +52,11 @@ export function firstLine(origin: string, recorded: readonly RecordedNumber[], n
   const hasJustBegunElsewhere = ({ isOwn, number, recordedMs }: RecordedNumber) =>
     number === 1 && !isOwn && nowMs - recordedMs < SAME_SAVE_MS
   const used = [period - 1, period, period + 1].flatMap(linesIn).filter((line) => numbersOf(line).length > 0)
-  const ofTwin = used.find((line) => numbersOf(line).every(hasJustBegunElsewhere))
+  // After a logout, a player without a stamp may have been reset, and a correction would take from a save that is up to date.
+  const isSameSave = (numbers: readonly RecordedNumber[]) =>
+    numbers.every(hasJustBegunElsewhere) &&
+    (checkpoint !== undefined || numbers.some(({ isClosed }) => !isClosed))
+  const ofTwin = used.find((line) => isSameSave(numbersOf(line)))
   if (ofTwin) return { line: ofTwin, isFurtherUse: false }
   return { line: linesIn(period).find((line) => !used.includes(line))!, isFurtherUse: used.length > 0 }
 }

@@ -15,7 +15,7 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
-import { type FirstLine, firstLine } from '../core/first-line.js'
+import { type FirstLine, firstLine, type Origin } from '../core/first-line.js'
 import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
@@ -26,6 +26,7 @@ const MINUTE_MS = 60_000
 /** The length of a value that names the session of an engine. One with a logout is longer. */
 const ENGINE_FIELDS = 6
 const ENDED = 'ended:'
+const CLOSED = 'closed:'
 
 /** The clean last save of a session, which may not be stored yet. */
 interface Logout {
@@ -42,6 +43,7 @@ export interface EngineSession extends SaveNumber {
 /**
  * A session that may move items is named by its checkpoint, without the scope. One that has closed before it could is no rival of
  * any other, but its handover has ended those which the former owner had resumed, so it names that server after a prefix.
+ * The checkpoint of a line's first session gets another prefix at its close.
  */
 type EngineRole = { readonly checkpoint: string } | { readonly ended: string }
 
@@ -85,16 +87,15 @@ export class SaveNumbers {
 
   /** Adds the logout to the number that this replica has recorded for its session. */
   recordLogout({ gameVersion, mark }: Logout): void {
-    const { host, partition } = this.parts
     const { scope } = mark.checkpoint
+    this.replaceRole(scope, [mark.text.slice(0, -scope.length), gameVersion])
+  }
+
+  /** Records the close of an engine's session if it is the first of its line. Only `firstLine` needs to know. */
+  recordClose({ scope, text }: MarkFacts): void {
     const recorded = this.ownValueOf(scope)
-    if (!recorded || !host.isWritable) return
-    const shared = partition(SHARED_PARTITION)!
-    const entry = shared.table.entry(shared.table.namespace(CellKind.saveNumber, ''), keyOf(scope))
-    const [expiresAtMs, line, number, minute, replica] = recorded
-    const unnamed = mark.text.slice(0, -scope.length)
-    shared.own.setObject(entry, [expiresAtMs, line!, number!, minute!, replica!, unnamed, gameVersion])
-    host.groupOf(shared)
+    const unnamed = text.slice(0, -scope.length)
+    if (recorded?.[2] === 1 && recorded[5] === unnamed) this.replaceRole(scope, [CLOSED + unnamed])
   }
 
   /** The logout of the latest session that this server has heard of, if that has ended. */
@@ -114,13 +115,14 @@ export class SaveNumbers {
   }
 
   /** See `firstLine`. */
-  firstLineFrom(scope: string, origin: string): FirstLine {
+  firstLineFrom(origin: Origin): FirstLine {
     const { host, partition } = this.parts
     const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
-    const recorded = this.recordedValues(scope).map((value) => ({
+    const recorded = this.recordedValues(origin.scope).map((value) => ({
       ...numberIn(value),
       recordedMs: (value[3] as number) * MINUTE_MS,
       isOwn: value[4] === own,
+      isClosed: !mayHaveMoved(value) || String(value[5]).startsWith(CLOSED),
     }))
     return firstLine(origin, recorded, host.environment.clock.wallMs())
   }
@@ -128,8 +130,8 @@ export class SaveNumbers {
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
   rivalsOf({ scope, text }: MarkFacts, own: SaveNumber): EngineSession[] {
     return this.unexpired(this.valuesAt(keyOf(scope)))
-      .filter((value) => value.length === ENGINE_FIELDS && !String(value[5]).startsWith(ENDED))
-      .map((value) => ({ ...numberIn(value), checkpoint: `${value[5]}${scope}` }))
+      .filter(mayHaveMoved)
+      .map((value) => ({ ...numberIn(value), checkpoint: checkpointIn(value, scope) }))
       .filter(
         ({ checkpoint, line, number }) => line === own.line && number >= own.number && checkpoint !== text,
       )
@@ -152,6 +154,17 @@ export class SaveNumbers {
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
   wasStoredHere(scope: string): boolean {
     return this.ownValueOf(scope) !== undefined
+  }
+
+  private replaceRole(scope: string, role: readonly (string | number)[]): void {
+    const { host, partition } = this.parts
+    const recorded = this.ownValueOf(scope)
+    if (!recorded || !host.isWritable) return
+    const shared = partition(SHARED_PARTITION)!
+    const entry = shared.table.entry(shared.table.namespace(CellKind.saveNumber, ''), keyOf(scope))
+    const [expiresAtMs, line, number, minute, replica] = recorded
+    shared.own.setObject(entry, [expiresAtMs, line!, number!, minute!, replica!, ...role])
+    host.groupOf(shared)
   }
 
   private recordedValues(scope: string): ObjectValue[] {
@@ -180,6 +193,16 @@ export class SaveNumbers {
 
 function numberIn([, line, number]: ObjectValue): SaveNumber {
   return { line: line as string, number: number as number }
+}
+
+/** Whether the value names the session of an engine by its checkpoint. */
+function mayHaveMoved(value: ObjectValue): boolean {
+  return value.length === ENGINE_FIELDS && !String(value[5]).startsWith(ENDED)
+}
+
+function checkpointIn(value: ObjectValue, scope: string): string {
+  const role = String(value[5])
+  return (role.startsWith(CLOSED) ? role.slice(CLOSED.length) : role) + scope
 }
 
 /** The cell outlasts an erased player, so it must not name one. */

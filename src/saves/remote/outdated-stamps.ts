@@ -84,7 +84,7 @@ export class OutdatedStamps {
     const recorded = this.parts.numbers.of(scope)
     if (recorded.length === 0) return
     const finding = recorded.some(({ line }) => line === given.line)
-      ? 'just after its first save on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
+      ? 'while its first session was open on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
       : 'although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice'
     this.parts.outdated.report('outdated', { scope }, `${scope} was opened without a stamp, ${finding}`)
   }

@@ -353,7 +353,9 @@ export class RemoteSessions {
     const dated = options.claimed ? undefined : datedSave(mark, number)
     const isReplaced = number
       ? isBehind(number, numbers.of(key)) || (dated && numbers.isContested(dated.mark, dated.number))
-      : ofSession && !options.claimed && numbers.firstLineFrom(key, ofSession.checkpoint.text).isFurtherUse
+      : ofSession &&
+        !options.claimed &&
+        numbers.firstLineFrom({ scope: key, checkpoint: ofSession.checkpoint.text }).isFurtherUse
     if (isChecked && isReplaced && !outdated.wasReplaced(ofSession)) outdated.replaced(ofSession)
     const isOutdated = ofSession !== undefined && outdated.has(ofSession)
     return this.performOpen({
@@ -391,6 +393,7 @@ export class RemoteSessions {
     const mayMove = !isClosed || stateOf(mark) === 'open'
     if (mayMove) this.requireNoRival(first, mark, isClosed)
     this.recordNumber(first, mark, mayMove)
+    if (isClosed) this.parts.numbers.recordClose(checkpoint)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
     changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
@@ -511,7 +514,7 @@ export class RemoteSessions {
   private endOvertaken(scope: string): never {
     this.games.oust(scope)
     throw new ScopeClosedError(
-      `the save session of ${scope} has ended: another server has stored a save of another session`,
+      `the save session of ${scope} has ended: the same save has been opened on another server`,
     )
   }
 
@@ -672,7 +675,7 @@ export class RemoteSessions {
     const { host, numbers } = this.parts
     const checkpoint = mark?.kind === 'manual' ? mark : mark?.checkpoint
     if (!claimed && (checkpoint || 'player' in scopeOfKey(scope)))
-      return numbers.firstLineFrom(scope, checkpoint?.text ?? scope).line
+      return numbers.firstLineFrom({ scope, checkpoint: checkpoint?.text }).line
     return Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
   }
 
