@@ -325,3 +325,12 @@ t.test(
     t.strictSame([(await login(c, second)).held, await stock()], [24, 40])
   },
 )
+
+t.test('an accepted stamp without a number is no twin of the session that it replaces', async (t) => {
+  const { a, b, c, login, logout, mesh, saved } = await network(t)
+  const { number: _, ...copy } = await logout(a, await login(a, { held: 64 }))
+  await logout(b, await saved(b, await login(b, copy), 'insert'))
+  await mesh.passUntil(c.saves.acceptances.accept(scope, LIMIT))
+  await mesh.pass(2_000)
+  t.equal((await login(a, await logout(c, await login(c, copy)))).held, 64)
+})

@@ -56,3 +56,18 @@ t.test(
     t.equal(firstLine(STAMPED, [{ ...closed, line }], NOW_MS).line, line)
   },
 )
+
+t.test('ten lives of a player get ten lines, although the server remembers only two', async (t) => {
+  const lives: string[] = []
+  for (let life = 0; life < 30; life++) {
+    const remembered = lives.slice(-2)
+    const { line } = firstLine(
+      ORIGIN,
+      remembered.map((each) => ({ ...first, line: each, isOwn: true })),
+      NOW_MS,
+    )
+    t.notOk(remembered.includes(line))
+    lives.push(line)
+  }
+  t.equal(new Set(lives.slice(0, 10)).size, 10)
+})

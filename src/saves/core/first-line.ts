@@ -33,17 +33,19 @@ export interface Origin {
   readonly scope: string
   /** The text of the save's checkpoint, unless it has no stamp. */
   readonly checkpoint: string | undefined
+  /** An accepted copy replaces the sessions that have begun from it before, so it must not become a twin of the first. */
+  readonly isAccepted?: boolean
 }
 
 export function firstLine(
-  { checkpoint, scope }: Origin,
+  { checkpoint, isAccepted = false, scope }: Origin,
   recorded: readonly RecordedNumber[],
   nowMs: number,
 ): FirstLine {
   // A line whose numbers have expired must not begin again, or the saves of two lives of a player would correct each other.
   const period = Math.floor(nowMs / NUMBER_KEPT_MS)
   const lineOf = (when: number, use: number) =>
-    contentHash(`${when} ${use} ${checkpoint ?? scope}`).slice(0, 2 * SESSION_ID_BYTES)
+    contentHash(`${when} ${use} ${isAccepted} ${checkpoint ?? scope}`).slice(0, 2 * SESSION_ID_BYTES)
   if (recorded.length === 0) return { line: lineOf(period, 0), isFurtherUse: false }
 
   const linesIn = (when: number) =>
@@ -58,5 +60,8 @@ export function firstLine(
     (checkpoint !== undefined || numbers.some(({ isClosed }) => !isClosed))
   const ofTwin = used.find((line) => isSameSave(numbersOf(line)))
   if (ofTwin) return { line: ofTwin, isFurtherUse: false }
-  return { line: linesIn(period).find((line) => !used.includes(line))!, isFurtherUse: used.length > 0 }
+  // An earlier use may be free merely because it is forgotten, so those come last.
+  const lines = linesIn(period)
+  const later = lines.slice(lines.findLastIndex((line) => used.includes(line)) + 1)
+  return { line: [...later, ...lines].find((line) => !used.includes(line))!, isFurtherUse: used.length > 0 }
 }

@@ -671,12 +671,14 @@ export class RemoteSessions {
   }
 
   /** A store's revision admits only one of two logins from a save, and a new chest is not loaded by two servers at once. */
-  private newLine({ claimed, mark, scope }: Login): string {
-    const { host, numbers } = this.parts
-    const checkpoint = mark?.kind === 'manual' ? mark : mark?.checkpoint
-    if (!claimed && (checkpoint || 'player' in scopeOfKey(scope)))
-      return numbers.firstLineFrom({ scope, checkpoint: checkpoint?.text }).line
-    return Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
+  private newLine({ accept, claimed, mark, scope }: Login): string {
+    const { acceptances, host, numbers } = this.parts
+    if (claimed || (!mark && 'world' in scopeOfKey(scope)))
+      return Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
+    if (!mark) return numbers.firstLineFrom({ scope, checkpoint: undefined }).line
+    const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint
+    const isAccepted = accept || acceptances.covers(checkpoint, { isOutdated: true })
+    return numbers.firstLineFrom({ scope, checkpoint: checkpoint.text, isAccepted }).line
   }
 
   private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {
