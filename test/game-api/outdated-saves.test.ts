@@ -372,3 +372,18 @@ t.test('the operator gets the amounts of the five latest saves, and the number o
   t.strictSame(found.match(/(?<=does not hold )\d/g), ['7', '6', '5', '4', '3'])
   t.match(found, /such reports for 2 more/)
 })
+
+t.test(
+  'a correction spares the moves of an earlier session whose logout its server has missed',
+  async (t) => {
+    const { a, b, login, logout, mesh, moved, stock } = await network(t)
+    const closed = { ...(await moved(a, await login(a, { held: 64 }), 'insert')), closed: true }
+    await mesh.pass(1_000)
+    for (const other of 'bc') mesh.cut('a', other)
+    const copy = await login(b, closed)
+    await logout(b, await login(b, copy))
+    mesh.heal()
+    await mesh.pass(30_000)
+    t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
+  },
+)

@@ -16,7 +16,7 @@ import type { FinishedHandover } from '../core/handover.js'
 import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { CONFIRMED_POSITION, makeSaveMark, type SaveMark } from '../core/save-mark.js'
-import type { SaveNumber } from '../core/save-number.js'
+import { isBehind, type SaveNumber } from '../core/save-number.js'
 import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
@@ -187,7 +187,9 @@ export class OutdatedStamps {
       .filter(({ owner }) => linkTo(owner))
     const ordered = [...moved, ...stored].sort((left, right) => left.number - right.number)
     const latest = new Map(ordered.map(({ checkpoint, owner }) => [owner, checkpoint]))
-    if (log.hasOpenMoves(scope)) latest.set(serverId, log.newestMark(scope)!.text)
+    const own = log.hasOpenMoves(scope) ? log.newestMark(scope) : undefined
+    // This server may have missed the logout of an earlier session, whose moves the save contains although they are unconfirmed.
+    if (own?.saveNumber && !isBehind(own.saveNumber, [number])) latest.set(serverId, own.text)
     else latest.delete(serverId)
     return [...latest].map(([owner, text]) =>
       makeSaveMark({
