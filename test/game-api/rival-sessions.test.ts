@@ -334,3 +334,12 @@ t.test('an accepted stamp without a number is no twin of the session that it rep
   await mesh.pass(2_000)
   t.equal((await login(a, await logout(c, await login(c, copy)))).held, 64)
 })
+
+t.test('a stamp without a number is refused after a client has accepted it once', async (t) => {
+  const { a, b, c, confirm, login, logout, mesh, open } = await network(t)
+  const { number: _, ...disk } = await logout(a, await login(a, { held: 64 }))
+  const { mark, number, position } = await open(b, disk, { accept: true })
+  await login(b, await confirm(b, { held: 64, mark, number, position }))
+  await mesh.pass(2_000)
+  t.match(await open(c, disk), { error: { code: 'SAVE_UNVERIFIABLE' } })
+})

@@ -127,6 +127,13 @@ export class SaveNumbers {
     return firstLine(origin, recorded, host.environment.clock.wallMs())
   }
 
+  /** Whether a line has begun from the save of this checkpoint, which has no number, and a login is too late to be a twin in it. */
+  hasLineFrom({ scope, text }: MarkFacts): boolean {
+    return [false, true].some(
+      (isAccepted) => this.firstLineFrom({ scope, checkpoint: text, isAccepted }).isFurtherUse,
+    )
+  }
+
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
   rivalsOf({ scope, text }: MarkFacts, own: SaveNumber): EngineSession[] {
     return this.unexpired(this.valuesAt(keyOf(scope)))

@@ -353,9 +353,7 @@ export class RemoteSessions {
     const dated = options.claimed ? undefined : datedSave(mark, number)
     const isReplaced = number
       ? isBehind(number, numbers.of(key)) || (dated && numbers.isContested(dated.mark, dated.number))
-      : ofSession &&
-        !options.claimed &&
-        numbers.firstLineFrom({ scope: key, checkpoint: ofSession.checkpoint.text }).isFurtherUse
+      : ofSession && !options.claimed && numbers.hasLineFrom(ofSession.checkpoint)
     if (isChecked && isReplaced && !outdated.wasReplaced(ofSession)) outdated.replaced(ofSession)
     const isOutdated = ofSession !== undefined && outdated.has(ofSession)
     return this.performOpen({
@@ -393,9 +391,10 @@ export class RemoteSessions {
     const mayMove = !isClosed || stateOf(mark) === 'open'
     if (mayMove) this.requireNoRival(first, mark, isClosed)
     this.recordNumber(first, mark, mayMove)
-    if (isClosed) this.parts.numbers.recordClose(checkpoint)
     const stage = stageAfter(stateOf(mark), isClosed ? 'closed-by-game' : 'saved')
-    changeMarks(journal, [log.advancing(checkpoint, Math.max(position, mark.at), stage)])
+    const advance = log.advancing(checkpoint, Math.max(position, mark.at), stage)
+    if (isClosed) this.parts.numbers.recordClose(checkpoint)
+    changeMarks(journal, [advance])
     if (isClosed) changeMarks(journal, [log.releasing(checkpoint)])
     if (isClosed) this.parts.spreadMoves()
     if (!replaced) return
