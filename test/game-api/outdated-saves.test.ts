@@ -373,17 +373,23 @@ t.test('the operator gets the amounts of the five latest saves, and the number o
   t.match(found, /such reports for 2 more/)
 })
 
-t.test(
-  'a correction spares the moves of an earlier session whose logout its server has missed',
-  async (t) => {
-    const { a, b, login, logout, mesh, moved, stock } = await network(t)
-    const closed = { ...(await moved(a, await login(a, { held: 64 }), 'insert')), closed: true }
-    await mesh.pass(1_000)
-    for (const other of 'bc') mesh.cut('a', other)
-    const copy = await login(b, closed)
-    await logout(b, await login(b, copy))
-    mesh.heal()
-    await mesh.pass(30_000)
-    t.strictSame([(await login(a, copy)).held, await stock()], [0, 64])
-  },
-)
+for (const server of ['a', 'c'] as const)
+  for (const copied of ['next session', 'logout', 'autosave'])
+    t.test(
+      `a missed logout keeps its deposit if a copy of the ${copied} is corrected on server ${server}`,
+      async (t) => {
+        const { a, b, c, login, logout, mesh, moved, stock } = await network(t)
+        const autosave = await moved(a, await login(a, { held: 64 }), 'insert', 40)
+        const closed = { ...(await moved(a, autosave, 'insert', 10)), closed: true }
+        await mesh.pass(1_000)
+        mesh.crash('a')
+        await mesh.pass(1_000)
+        const next = await login(b, closed)
+        await logout(b, await login(b, next))
+        const restarted = await mesh.start('a')
+        await mesh.pass(30_000)
+        const copy = { 'next session': next, logout: closed, autosave }[copied]!
+        const { held } = await login(server === 'a' ? restarted : c, copy)
+        t.equal(held + (await stock()), 64)
+      },
+    )

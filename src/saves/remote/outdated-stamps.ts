@@ -61,7 +61,8 @@ export class OutdatedStamps {
     const read = async () => this.withDoubtsOfSiblings(save, await readLines())
     // The corrected session has to outnumber those that have no line too, or it would itself count as outdated.
     const [before] = await Promise.all([read(), this.parts.learnNumbers(LEARN_NUMBERS_MS)])
-    const sessions = [...this.ownSession(save), ...this.latestSessions(save, before.lines)]
+    const latest = this.latestSessions(save, before.lines)
+    const sessions = [...this.ownSession(save, latest), ...latest]
     if (before.doubts.length > 0 || sessions.length === 0) return before
     await this.endAll(sessions, end)
     return read()
@@ -151,10 +152,15 @@ export class OutdatedStamps {
     return { ...lacked, doubts: [...lacked.doubts, { serverId, message }] }
   }
 
-  /** The confirmation of a twin's save has been refused, so only a handover at its position keeps the moves that it contains. */
-  private ownSession({ mark, number }: DatedSave): SaveMark[] {
-    const isTwin = this.parts.numbers.isContested(mark, number)
-    return isTwin && this.canReach(mark.owner) ? [makeSaveMark({ ...mark, isClean: false })] : []
+  /**
+   * The confirmation of a twin's save has been refused, and that of another may have been lost with its server. Only a handover at
+   * the position of such a save keeps the moves that it contains. That changes nothing if a later position is confirmed.
+   */
+  private ownSession({ mark, number }: DatedSave, toEnd: readonly SaveMark[]): SaveMark[] {
+    const mayBeUnconfirmed =
+      this.parts.numbers.isContested(mark, number) ||
+      toEnd.some(({ checkpoint }) => checkpoint.text === mark.checkpoint.text)
+    return mayBeUnconfirmed && this.canReach(mark.owner) ? [makeSaveMark({ ...mark, isClean: false })] : []
   }
 
   private canReach(server: string): boolean {
