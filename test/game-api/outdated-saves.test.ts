@@ -393,3 +393,30 @@ for (const server of ['a', 'c'] as const)
         t.equal(held + (await stock()), 64)
       },
     )
+
+t.test('a missed logout keeps its deposit if a copy of it is accepted while a server is away', async (t) => {
+  const { a, b, login, logout, mesh, moved, open, stock } = await network(t)
+  const closed = { ...(await moved(a, await login(a, { held: 64 }), 'insert')), closed: true }
+  await mesh.pass(1_000)
+  mesh.crash('a')
+  await logout(b, await login(b, closed))
+  const restarted = await mesh.start('a')
+  await mesh.pass(30_000)
+  mesh.crash('b')
+  await mesh.pass(30_000)
+  t.match(await open(restarted, closed, { accept: true }), { corrections: [], outdated: true })
+  t.equal(await stock(), 64)
+})
+
+t.test('a missed logout keeps its deposit if a copy of a later line is corrected', async (t) => {
+  const { a, b, login, logout, mesh, moved, stock } = await network(t)
+  const { number: _, ...open } = await moved(a, await login(a, { held: 64 }), 'insert')
+  await mesh.pass(1_000)
+  mesh.crash('a')
+  await mesh.pass(10_000)
+  const copy = await login(b, { ...open, closed: true })
+  await logout(b, await login(b, copy))
+  const restarted = await mesh.start('a')
+  await mesh.pass(30_000)
+  t.strictSame([(await login(restarted, copy)).held, await stock()], [0, 64])
+})

@@ -343,3 +343,15 @@ t.test('a stamp without a number is refused after a client has accepted it once'
   await mesh.pass(2_000)
   t.match(await open(c, disk), { error: { code: 'SAVE_UNVERIFIABLE' } })
 })
+
+t.test("the correction of a later save undoes the deposit of its ancestor's twin", async (t) => {
+  const { a, b, c, login, logout, mesh, moved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  for (const other of 'bc') mesh.cut('a', other)
+  await moved(a, await login(a, disk), 'insert')
+  const copy = await login(c, await logout(b, await login(b, disk)))
+  await logout(c, await login(c, copy))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.strictSame([(await login(a, copy)).held, await stock()], [64, 0])
+})

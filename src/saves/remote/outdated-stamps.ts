@@ -16,7 +16,7 @@ import type { FinishedHandover } from '../core/handover.js'
 import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { CONFIRMED_POSITION, makeSaveMark, type SaveMark } from '../core/save-mark.js'
-import { isBehind, type SaveNumber } from '../core/save-number.js'
+import type { SaveNumber } from '../core/save-number.js'
 import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { SaveParts } from '../save-parts.js'
@@ -61,16 +61,15 @@ export class OutdatedStamps {
     const read = async () => this.withDoubtsOfSiblings(save, await readLines())
     // The corrected session has to outnumber those that have no line too, or it would itself count as outdated.
     const [before] = await Promise.all([read(), this.parts.learnNumbers(LEARN_NUMBERS_MS)])
-    const latest = this.latestSessions(save, before.lines)
-    const sessions = [...this.ownSession(save, latest), ...latest]
+    const sessions = this.sessionsToEnd(save, before)
     if (before.doubts.length > 0 || sessions.length === 0) return before
     await this.endAll(sessions, end)
     return read()
   }
 
   /** Ends the later sessions of a save that is accepted in spite of doubts. It must not wait for a server that is away. */
-  async endReachable(save: DatedSave, lines: readonly MoveLine[], end: EndSession): Promise<void> {
-    const sessions = this.latestSessions(save, lines)
+  async endReachable(save: DatedSave, lacked: LackedLines, end: EndSession): Promise<void> {
+    const sessions = this.sessionsToEnd(save, lacked)
     await this.endAll(
       sessions.filter(({ owner }) => this.canReach(owner)),
       end,
@@ -154,13 +153,32 @@ export class OutdatedStamps {
 
   /**
    * The confirmation of a twin's save has been refused, and that of another may have been lost with its server. Only a handover at
-   * the position of such a save keeps the moves that it contains. That changes nothing if a later position is confirmed.
+   * the position of such a save keeps the moves that it contains, so that comes first. It changes nothing if a later position is confirmed.
    */
-  private ownSession({ mark, number }: DatedSave, toEnd: readonly SaveMark[]): SaveMark[] {
+  private sessionsToEnd(save: DatedSave, lacked: LackedLines): SaveMark[] {
+    const { mark, number } = save
+    const latest = this.latestSessions(save, lacked)
     const mayBeUnconfirmed =
       this.parts.numbers.isContested(mark, number) ||
-      toEnd.some(({ checkpoint }) => checkpoint.text === mark.checkpoint.text)
-    return mayBeUnconfirmed && this.canReach(mark.owner) ? [makeSaveMark({ ...mark, isClean: false })] : []
+      latest.some(({ checkpoint }) => checkpoint.text === mark.checkpoint.text)
+    if (!mayBeUnconfirmed || !this.canReach(mark.owner)) return latest
+    return [makeSaveMark({ ...mark, isClean: false }), ...latest]
+  }
+
+  /**
+   * The checkpoint of this server's session with unconfirmed moves, unless the save descends from that session. This server has then
+   * missed its logout, and the save contains those moves. A later session of another line would have raised a doubt.
+   */
+  private openRival({ mark, number }: DatedSave, isInDoubt: boolean): string | undefined {
+    const { log, numbers } = this.parts
+    const { scope } = mark.checkpoint
+    const own = log.hasOpenMoves(scope) ? log.newestMark(scope) : undefined
+    if (!own?.saveNumber) return undefined
+    const isRival =
+      own.saveNumber.line === number.line
+        ? own.saveNumber.number >= number.number || numbers.hasTwin({ ...own, scope }, own.saveNumber)
+        : isInDoubt
+    return isRival ? own.text : undefined
   }
 
   private canReach(server: string): boolean {
@@ -179,9 +197,9 @@ export class OutdatedStamps {
    * One for each server. A session without a move is known only by its number. That of this server comes from its log, which also has
    * the moves that have no line yet.
    */
-  private latestSessions({ mark, number }: DatedSave, lines: readonly MoveLine[]): SaveMark[] {
-    const { linkTo, log, numbers, serverId } = this.parts
-    const { scope } = mark.checkpoint
+  private latestSessions(save: DatedSave, { doubts, lines }: LackedLines): SaveMark[] {
+    const { linkTo, numbers, serverId } = this.parts
+    const { mark, number } = save
     const moved = lines.map((line) => ({
       owner: line.serverId,
       checkpoint: line.marks![0]!,
@@ -193,9 +211,8 @@ export class OutdatedStamps {
       .filter(({ owner }) => linkTo(owner))
     const ordered = [...moved, ...stored].sort((left, right) => left.number - right.number)
     const latest = new Map(ordered.map(({ checkpoint, owner }) => [owner, checkpoint]))
-    const own = log.hasOpenMoves(scope) ? log.newestMark(scope) : undefined
-    // This server may have missed the logout of an earlier session, whose moves the save contains although they are unconfirmed.
-    if (own?.saveNumber && !isBehind(own.saveNumber, [number])) latest.set(serverId, own.text)
+    const own = this.openRival(save, doubts.length > 0)
+    if (own) latest.set(serverId, own)
     else latest.delete(serverId)
     return [...latest].map(([owner, text]) =>
       makeSaveMark({

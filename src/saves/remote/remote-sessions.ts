@@ -584,10 +584,11 @@ export class RemoteSessions {
       this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
         outcomes?.at(-1),
       )
-    const { doubts, lines, moves } = await this.outdatedStamps.lackedBy(save, endSession)
+    const lacked = await this.outdatedStamps.lackedBy(save, endSession)
+    const { doubts, lines, moves } = lacked
     const loadAccepted = async () => {
       // The accepted copy begins a new line, so no number would end the session that it replaces.
-      if (doubts.length > 0) await this.outdatedStamps.endReachable(save, lines, endSession)
+      if (doubts.length > 0) await this.outdatedStamps.endReachable(save, lacked, endSession)
       const accepted = { ...login, accept: true, dated: undefined, isOutdated: true }
       return this.loadBy(chooseUncorrected(mark, accepted), accepted, pending)
     }
