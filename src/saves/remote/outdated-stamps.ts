@@ -73,6 +73,7 @@ export class OutdatedStamps {
     await this.endAll(
       sessions.filter(({ owner }) => this.canReach(owner)),
       end,
+      save.mark,
     )
   }
 
@@ -167,7 +168,8 @@ export class OutdatedStamps {
 
   /**
    * The checkpoint of this server's session with unconfirmed moves, unless the save descends from that session. This server has then
-   * missed its logout, and the save contains those moves. A later session of another line would have raised a doubt.
+   * missed its logout, and the save contains those moves. A session of another line counts as an ancestor unless there is a doubt,
+   * which it raises if it has moved since the save.
    */
   private openRival({ mark, number }: DatedSave, isInDoubt: boolean): string | undefined {
     const { log, numbers } = this.parts
@@ -185,9 +187,11 @@ export class OutdatedStamps {
     return server === this.parts.serverId || this.parts.linkTo(server) !== undefined
   }
 
-  private async endAll(sessions: readonly SaveMark[], end: EndSession): Promise<void> {
+  /** An `accepted` save is not corrected by lines, so its own session keeps its corrections for the load that follows. */
+  private async endAll(sessions: readonly SaveMark[], end: EndSession, accepted?: SaveMark): Promise<void> {
     for (const session of sessions) {
       if ((await end(session))?.state !== 'reconciled') continue
+      if (session.checkpoint.text === accepted?.checkpoint.text) continue
       // The lines have its corrections too, so no save has to store them first.
       void this.channel.ask({ step: 'release', mark: session, offset: 0 })
     }
