@@ -215,7 +215,7 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [20876043124736, 'repeated-ids+lost', 'a silent server loses a take outside sessions with its disk'],
   [40, 'engines', 'a write is made in the last moment of the wait for convergence'],
   [14, 'engines', 'a correction gets the number of an idle session on a server whose clock is far off'],
-  [97097356607488, 'engines', 'a copy is corrected on a server that has missed the logout of an earlier session'],
+  [97097356607488, 'engines', 'a copy is corrected on a server that has missed an earlier logout'],
   [33058871803904, 'ageing', 'a backup begins to hold a withdrawal that is waiting for rights'],
   [221, 'repeated-ids+lost', 'a provisional withdrawal is compensated, and its server loses its disk'],
   [56, 'repeated-ids+lost', 'an unsaved compensation has the id of a saved withdrawal'],
