@@ -2,8 +2,6 @@ package silomesh;
 
 import java.io.IOException;
 import java.lang.System.Logger.Level;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,9 +64,7 @@ public final class EmbeddedNode implements AutoCloseable {
         new DataFolder(this.folder.resolve(DATA)).requireNoRestore();
         this.settings = NodeSettings.load(this.folder, config(), defaults);
         this.program = BundledRuntime.unpack(this.folder.resolve("runtime")).command(settings.values().get("nodejs"));
-        try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
-            this.port = free.getLocalPort();
-        }
+        this.port = LastingPort.choose();
     }
 
     /** As {@link #start(Path, String, Map)}, without defaults. */
