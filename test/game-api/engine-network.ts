@@ -53,6 +53,11 @@ export async function network(t: Test, options = {}) {
   const saved = async (node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64) =>
     confirm(node, await moved(node, save, op, wanted))
   const logout = (node: MeshNode, save: Save) => confirm(node, { ...save, closed: true })
+  /** Starts a game under a new instance, and returns the poll by which its node hears from it. */
+  async function startGame(node: MeshNode, instance = 'first'): Promise<() => Promise<Json>> {
+    await mesh.passUntil(gameOf(mesh, node).runner.claim('game', instance))
+    return () => call(node, { op: 'saves.attend', holder: { client: 'game', instance } })
+  }
   const stock = () => mesh.pass(2_000).then(() => Number(c.storage('vault').quantity('gem')))
   const findings = async (node: MeshNode) => {
     const access = adminAccess(node)
@@ -85,6 +90,7 @@ export async function network(t: Test, options = {}) {
     moved,
     saved,
     logout,
+    startGame,
     stock,
     findings,
   }

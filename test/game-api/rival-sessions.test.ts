@@ -242,10 +242,12 @@ for (const [name, prepare] of Object.entries(WITHOUT_NUMBER))
         const servers = await network(t)
         const { b, c, call, confirm, load, login, mesh, saved, stock } = servers
         const disk = await prepare(servers)
+        const poll = await servers.startGame(b)
         const first = await load(b, disk)
         const early = lagMs === 0 ? await load(c, disk) : undefined
         await saved(b, await confirm(b, first), 'insert', 40)
         await mesh.pass(2_000 + lagMs)
+        await poll()
         const second = early ?? (await load(c, disk))
         t.match(
           await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }),
@@ -286,6 +288,46 @@ for (const [when, server, sessions, laterMs] of [
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
 
+/** What can leave the first session of a player open on server b. */
+const LEFT_OPEN: Record<string, (network: Network, save: Save) => Promise<unknown>> = {
+  'a crash of its game': ({ mesh }) => mesh.pass(3_000),
+  'a restart of its game': async ({ b, startGame }) => (await startGame(b, 'second'))(),
+  'a crash of its node': async ({ mesh }) => mesh.crash('b'),
+  'a restart of its node': async ({ mesh }) => {
+    mesh.crash('b')
+    await mesh.start('b')
+    await mesh.pass(20_000)
+  },
+  'a handover': ({ a, load }, save) => load(a, save),
+}
+
+for (const [name, leaveOpen] of Object.entries(LEFT_OPEN))
+  t.test(`a player who is reset after ${name} keeps the new kit`, async (t) => {
+    const servers = await network(t)
+    const { a, b, c, login, logout, mesh, saved, startGame, stock } = servers
+    const poll = await startGame(b)
+    const save = await saved(b, await login(b, { held: 64 }), 'insert')
+    await mesh.pass(2_000)
+    await poll()
+    await leaveOpen(servers, save)
+    const anew = await logout(c, await saved(c, await login(c, { held: 64 }), 'insert', 10))
+    await mesh.pass(2_000)
+    t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
+  })
+
+t.test('a second login without a stamp ends the first session of a game that is silent', async (t) => {
+  const { a, b, c, call, findings, load, login, logout, confirm, mesh, moved, saved, stock } =
+    await network(t)
+  const first = await moved(b, await login(b, { held: 64 }), 'insert', 40)
+  await mesh.pass(5_000)
+  const second = await load(c, { held: 64 })
+  t.match(await call(b, move('insert', 'gem', 24, { session: first.mark })), ENDED)
+  t.match(await findings(c), /without a stamp, although a save with one has been stored/)
+  await logout(c, await saved(c, await confirm(c, second), 'insert'))
+  t.equal(await stock(), 64)
+  t.equal((await login(a, { ...first, closed: true })).held, 0, 'its late save is corrected')
+})
+
 t.test('a stamp without a number is refused once its successor has had a second session', async (t) => {
   const { a, b, c, login, logout, mesh, open, saved } = await network(t)
   const { number: _, ...disk } = await logout(a, await login(a, { held: 64 }))
@@ -307,9 +349,11 @@ t.test('a client that stores no number plays on from server to server', async (t
 })
 
 t.test('the operator hears of a save without a stamp that counts as a second login', async (t) => {
-  const { b, c, findings, load, login, mesh } = await network(t)
+  const { b, c, findings, load, login, mesh, startGame } = await network(t)
+  const poll = await startGame(b)
   await login(b, { held: 64 })
   await mesh.pass(2_000)
+  await poll()
   await load(c, { held: 64 })
   t.match(await findings(c), /without a stamp, while its first session was open on another server/)
 })
@@ -371,3 +415,48 @@ t.test('an accepted twin gives up its unsaved deposit that somebody else has tak
   t.ok(a.storage('vault').tryWithdraw('gem', 30))
   t.match(await open(c, twin, { accept: true }), { corrections: [{ amount: '-30' }] })
 })
+
+for (const loaded of ['newest', 'outdated'] as const)
+  for (const op of ['insert', 'take'] as const)
+    t.test(`the ${loaded} save undoes the ${op} of a twin of which no number tells any more`, async (t) => {
+      const { a, b, findings, login, logout, mesh, moved, saved, stock } = await network(t)
+      const disk = await logout(a, await saved(a, await login(a, { held: 74 }), 'insert', 10))
+      for (const other of 'bc') mesh.cut('a', other)
+      await moved(a, await login(a, disk), op, 10)
+      const outdated = await logout(b, await login(b, await logout(b, await login(b, disk))))
+      const newest = await logout(b, await login(b, outdated))
+      mesh.heal()
+      await mesh.pass(30_000)
+      t.strictSame([(await login(a, { newest, outdated }[loaded])).held, await stock()], [64, 10])
+      t.match(await findings(a), /does not descend from its last session on this server/)
+    })
+
+t.test('a stray session ends although the owner of the closed save is away', async (t) => {
+  const { a, b, login, logout, mesh, moved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  for (const other of 'bc') mesh.cut('a', other)
+  await moved(a, await login(a, disk), 'insert')
+  const newest = await logout(b, await login(b, await logout(b, await login(b, disk))))
+  mesh.crash('b')
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.strictSame([(await login(a, newest)).held, await stock()], [64, 0])
+})
+
+for (const loaded of ['newest', 'outdated'] as const)
+  t.test(
+    `the ${loaded} save keeps the deposit of an ancestor that had a twin, and whose logout was missed`,
+    async (t) => {
+      const { a, b, c, findings, login, logout, mesh, moved, stock } = await network(t)
+      const disk = await logout(a, await login(a, { held: 64 }))
+      for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
+      await login(c, disk)
+      const missed = { ...(await moved(a, await login(a, disk), 'insert', 40)), closed: true }
+      const outdated = await logout(b, await login(b, missed))
+      const newest = await logout(b, await login(b, outdated))
+      mesh.heal()
+      await mesh.pass(30_000)
+      t.strictSame([(await login(a, { newest, outdated }[loaded])).held, await stock()], [24, 40])
+      t.notMatch(await findings(a), /does not descend/)
+    },
+  )

@@ -113,7 +113,7 @@ t.test('chooseOpenAction: how a node opens the save of a game in another process
     isOutdated: false,
     equivalent: undefined,
     dated: undefined,
-    isOwnerLinked: false,
+    needsCheck: false,
   }
   const rows: [Partial<OpenRequestFacts>, string][] = [
     [{}, 'load-closed'],

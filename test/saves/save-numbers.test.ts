@@ -136,6 +136,18 @@ t.test('the numbers that games have stored keep their meaning', async (t) => {
   for (const [text, number] of [
     ['0123456789ab:7', { line: '0123456789ab', number: 7 }],
     ['0123456789ab:7:1798884000000', { line: '0123456789ab', number: 7, openedMs: 1_798_884_000_000 }],
+    [
+      '0123456789ab:7:1798884000000:2,aaaaaaaabbbb-6',
+      {
+        line: '0123456789ab',
+        number: 7,
+        openedMs: 1_798_884_000_000,
+        ancestry: {
+          fromNumber: 2,
+          ancestors: [{ serverHash: 'aaaaaaaa', checkpointHash: 'bbbb', number: 6 }],
+        },
+      },
+    ],
   ] as const) {
     t.strictSame(parseSaveNumber('player:eve', text), number)
     t.equal(printSaveNumber(number), text)

@@ -26,9 +26,10 @@ export interface Holder {
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
  * - 'notice': the mark's owner sends this to all others before a lent session reads the save; see `LentNotices`.
  * - 'tallies': asks a host of worlds, and not the owner, what has followed the mark there; see `LostLogs`.
+ * - 'is-played': asks whether the engine that has this session is still heard from, which is answered as 'in-use'. It ends nothing.
  */
 export interface HandoverRequest {
-  readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice' | 'tallies'
+  readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice' | 'tallies' | 'is-played'
   readonly mark: SaveMark
   readonly offset: number
   /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */

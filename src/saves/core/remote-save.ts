@@ -50,7 +50,7 @@ export function readSave(
 /** The save of an engine with the number that places it among the ledger's lines, so that it can be corrected if it is outdated. */
 export interface DatedSave {
   readonly mark: Extract<SaveMark, { kind: 'remote' }>
-  readonly number: Required<SaveNumber>
+  readonly number: SaveNumber & { readonly openedMs: number }
 }
 
 export function datedSave(
@@ -71,8 +71,8 @@ export interface OpenRequestFacts {
   /** The mark of that later save, if undoing back to it would make the storages match the outdated save again. */
   readonly equivalent: SaveMark | undefined
   readonly dated: DatedSave | undefined
-  /** Whether the mark's server is another one, to which this has a link. */
-  readonly isOwnerLinked: boolean
+  /** Whether even a closed save needs a check, because its owner can be asked, or because this server has a stray session to end. */
+  readonly needsCheck: boolean
   readonly accept?: boolean | undefined
   readonly claimed?: boolean | undefined
 }
@@ -96,7 +96,7 @@ export function chooseOpenAction(facts: OpenRequestFacts): OpenAction {
   if (mark === undefined) return { to: 'first-login' }
   if (mark.kind === 'manual') return { to: 'resume-manual', mark }
   if (dated && isOutdated) return { to: 'correct', save: dated }
-  if (dated && (!mark.isClean || facts.isOwnerLinked)) return { to: 'check', save: dated }
+  if (dated && (!mark.isClean || facts.needsCheck)) return { to: 'check', save: dated }
   if (isOutdated && !facts.accept) return { to: 'refuse-outdated', mark }
   return chooseUncorrected(mark, facts)
 }

@@ -1,9 +1,12 @@
 import { SaveDamagedError } from '../../base/model/errors.js'
+import { ANCESTRY_TEXT, type Ancestry, parseAncestry, printAncestry } from './ancestry.js'
 import type { Openings } from './openings.js'
 
 /** How long the mesh keeps the number of a save after its last login, and an operator's acceptance of an older copy. */
 export const NUMBER_KEPT_MS = 30 * 24 * 60 * 60 * 1000
-const TEXT = /^([0-9a-f]{12}):([1-9]\d{0,14})(?::(\d{1,15}))?$/
+const TEXT = new RegExp(
+  String.raw`^([0-9a-f]{12}):([1-9]\d{0,14})(?::(\d{1,15})(?::(${ANCESTRY_TEXT.source}))?)?$`,
+)
 
 /** Says which session of a save has written it. */
 export interface SaveNumber {
@@ -12,6 +15,8 @@ export interface SaveNumber {
   readonly number: number
   /** In the save of an engine, the wall time at which its server began the session. The ledgers are read from there. */
   readonly openedMs?: number
+  /** Only the save of an engine has one, from the second session of its line on. */
+  readonly ancestry?: Ancestry | undefined
 }
 
 export function numberOfOpenings(openings: Openings | undefined): SaveNumber | undefined {
@@ -24,13 +29,19 @@ export function isBehind(own: SaveNumber | undefined, recorded: readonly SaveNum
 }
 
 /** The form in which a game in another process stores the number. */
-export function printSaveNumber({ line, number, openedMs }: SaveNumber): string {
-  return openedMs === undefined ? `${line}:${number}` : `${line}:${number}:${openedMs}`
+export function printSaveNumber({ ancestry, line, number, openedMs }: SaveNumber): string {
+  const fields = [line, number, openedMs, ancestry && printAncestry(ancestry)]
+  return fields.filter((field) => field !== undefined).join(':')
 }
 
 /** @throws SaveDamagedError */
 export function parseSaveNumber(scope: string, text: string): SaveNumber {
-  const [, line, number, openedMs] = TEXT.exec(text) ?? []
+  const [, line, number, openedMs, ancestry] = TEXT.exec(text) ?? []
   if (line === undefined) throw new SaveDamagedError(scope, 'its number is truncated or altered')
-  return { line, number: Number(number), ...(openedMs !== undefined && { openedMs: Number(openedMs) }) }
+  return {
+    line,
+    number: Number(number),
+    ...(openedMs !== undefined && { openedMs: Number(openedMs) }),
+    ...(ancestry !== undefined && { ancestry: parseAncestry(ancestry) }),
+  }
 }

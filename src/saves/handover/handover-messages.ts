@@ -35,7 +35,7 @@ const MAX_DETAIL_LENGTH = 512
 const MAX_TALLIED_PARTITIONS = 1_024
 
 /** The wire carries positions in these lists. */
-const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice', 'tallies'] as const
+const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice', 'tallies', 'is-played'] as const
 const STATUSES = ['done', 'busy', 'unverifiable', 'in-use'] as const
 /** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
 const UNFENCED_DETAIL = 'the save has been opened there since this login began'

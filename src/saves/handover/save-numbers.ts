@@ -15,7 +15,7 @@ import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import { namespaceOf } from '../../durable/checkpoints/tally-cells.js'
 import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
-import { type FirstLine, firstLine, type Origin } from '../core/first-line.js'
+import { freshLine, lineJustBegun, linesFrom, type Origin } from '../core/first-line.js'
 import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
@@ -91,7 +91,7 @@ export class SaveNumbers {
     this.replaceRole(scope, [mark.text.slice(0, -scope.length), gameVersion])
   }
 
-  /** Records the close of an engine's session if it is the first of its line. Only `firstLine` needs to know. */
+  /** Records the close of an engine's session if it is the first of its line. Only `openFirstSessions` needs to know. */
   recordClose({ scope, text }: MarkFacts): void {
     const recorded = this.ownValueOf(scope)
     const unnamed = text.slice(0, -scope.length)
@@ -114,24 +114,26 @@ export class SaveNumbers {
     return this.recordedValues(scope).map(numberIn)
   }
 
-  /** See `firstLine`. */
-  firstLineFrom(origin: Origin): FirstLine {
-    const { host, partition } = this.parts
-    const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
-    const recorded = this.recordedValues(origin.scope).map((value) => ({
-      ...numberIn(value),
-      recordedMs: (value[3] as number) * MINUTE_MS,
-      isOwn: value[4] === own,
-      isClosed: !mayHaveMoved(value) || String(value[5]).startsWith(CLOSED),
-    }))
-    return firstLine(origin, recorded, host.environment.clock.wallMs())
+  /** The line for a save without a number. One with a mark joins the line that has just begun from it elsewhere, as a twin. */
+  firstLineFrom(origin: Origin): string {
+    const joined = origin.checkpoint === undefined ? undefined : this.lineJustBegun(origin)
+    return joined ?? freshLine(origin, this.of(origin.scope), this.parts.host.environment.clock.wallMs())
   }
 
   /** Whether a line has begun from the save of this checkpoint, which has no number, and a login is too late to be a twin in it. */
   hasLineFrom({ scope, text }: MarkFacts): boolean {
-    return [false, true].some(
-      (isAccepted) => this.firstLineFrom({ scope, checkpoint: text, isAccepted }).isFurtherUse,
-    )
+    return [false, true].some((isAccepted) => {
+      const origin = { scope, checkpoint: text, isAccepted }
+      return linesFrom(origin, this.of(scope)).length > 0 && this.lineJustBegun(origin) === undefined
+    })
+  }
+
+  /** The sessions that other servers have just begun from a save without a stamp, and have not closed. */
+  openFirstSessions(scope: string): EngineSession[] {
+    const line = this.lineJustBegun({ scope, checkpoint: undefined })
+    return this.recordedValues(scope)
+      .filter((value) => value[1] === line && mayHaveMoved(value) && !String(value[5]).startsWith(CLOSED))
+      .map((value) => ({ ...numberIn(value), checkpoint: checkpointIn(value, scope) }))
   }
 
   /** The sessions of engines that have this number or a later one of its line, apart from the session of this checkpoint. */
@@ -161,6 +163,17 @@ export class SaveNumbers {
   /** Whether this replica has stored a save of the scope. A cell that it has only inherited does not count. */
   wasStoredHere(scope: string): boolean {
     return this.ownValueOf(scope) !== undefined
+  }
+
+  private lineJustBegun(origin: Origin): string | undefined {
+    const { host, partition } = this.parts
+    const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
+    const recorded = this.recordedValues(origin.scope).map((value) => ({
+      ...numberIn(value),
+      recordedMs: (value[3] as number) * MINUTE_MS,
+      isOwn: value[4] === own,
+    }))
+    return lineJustBegun(origin, recorded, host.environment.clock.wallMs())
   }
 
   private replaceRole(scope: string, role: readonly (string | number)[]): void {

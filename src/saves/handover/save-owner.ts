@@ -173,6 +173,8 @@ export class SaveOwner {
   answer(request: HandoverRequest, asker: string): HandoverAnswer {
     try {
       if (request.holder) return { ...DONE, hasEnded: this.parts.games.recall(request.mark, request.holder) }
+      if (request.step === 'is-played')
+        return this.parts.games.isHeard(request.mark.checkpoint) ? IN_USE : DONE
       if (request.step === 'fence' && request.mark.isClean)
         return this.parts.outdated.has(request.mark) ? OUTDATED : DONE
       const { scope } = request.mark.checkpoint

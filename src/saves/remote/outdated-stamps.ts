@@ -12,6 +12,7 @@ import {
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
 import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacked-lines.js'
+import { ancestryAfter, descendsFrom } from '../core/ancestry.js'
 import type { FinishedHandover } from '../core/handover.js'
 import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
@@ -19,12 +20,13 @@ import { CONFIRMED_POSITION, makeSaveMark, type SaveMark } from '../core/save-ma
 import type { SaveNumber } from '../core/save-number.js'
 import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
+import type { EngineSession } from '../handover/save-numbers.js'
 import type { SaveParts } from '../save-parts.js'
 
 const LEARN_NUMBERS_MS = 5_000
 
 /** Hands a session over at the position in its mark, which ends it and undoes its later moves. */
-type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
+export type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
 
 /**
  * Finds and corrects the outdated saves of engines. A refusal would come too late for those, because the engine has loaded
@@ -78,13 +80,59 @@ export class OutdatedStamps {
   }
 
   /**
+   * Returns the number that a save without a stamp follows while first sessions of its player are open elsewhere. Nobody is reset while
+   * playing, so beside a game that is still heard from, the save is a copy and its session a twin. Otherwise a crash may have left them
+   * open. The save then ends and outnumbers them, so that it gives nothing up, and they can bank no more.
+   */
+  async numberBeside(firsts: readonly EngineSession[], end: EndSession): Promise<SaveNumber> {
+    const { line } = firsts[0]!
+    const sessions = firsts.map(({ checkpoint }) => atConfirmedPosition(checkpoint))
+    const answers = await Promise.all(
+      sessions.map((mark) => this.channel.ask({ step: 'is-played', mark, offset: 0 })),
+    )
+    if (answers.some((answer) => answer?.status === 'in-use')) return { line, number: 0 }
+    await this.endAll(
+      sessions.filter((_, index) => answers[index] !== undefined),
+      end,
+    )
+    return { line, number: 1 }
+  }
+
+  /**
+   * This server's *stray* session, which has unconfirmed moves and an earlier number of the save's line, but is no ancestor of the save.
+   * Without the evidence of the ancestry or of a twin, this server has merely missed a logout, and the save contains those moves.
+   */
+  strayOf({ mark, number }: DatedSave): SaveMark | undefined {
+    const { scope, text } = mark.checkpoint
+    const own = this.sessionWithOpenMoves(scope)
+    if (own?.line !== number.line || own.number >= number.number) return undefined
+    const ancestry = ancestryAfter(number.ancestry, { checkpoint: text, number: number.number })
+    const session = atConfirmedPosition(own.checkpoint)
+    const isAncestor = descendsFrom(ancestry, own) ?? !this.parts.numbers.hasTwin(session.checkpoint, own)
+    return isAncestor ? undefined : session
+  }
+
+  /** The first save of the next session would otherwise make the stray's moves final. */
+  async endStray(save: DatedSave, end: EndSession): Promise<void> {
+    const stray = this.strayOf(save)
+    if (!stray) return
+    await this.endAll([stray], end)
+    const { scope } = stray.checkpoint
+    this.parts.outdated.report(
+      'outdated',
+      { scope },
+      `the save of ${scope} does not descend from its last session on this server. That session's unconfirmed moves have been undone, but what it has deposited before may exist twice`,
+    )
+  }
+
+  /**
    * A save without a stamp is a new one or a copy from before the first session, which only an operator can tell apart. That
    * also goes for one that has become a twin, and a client that stores no number escapes its correction.
    */
   reportUnstamped(scope: string, given: SaveNumber): void {
     const recorded = this.parts.numbers.of(scope)
     if (recorded.length === 0) return
-    const finding = recorded.some(({ line }) => line === given.line)
+    const finding = recorded.some(({ line, number }) => line === given.line && number === given.number)
       ? 'while its first session was open on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
       : 'although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice'
     this.parts.outdated.report('outdated', { scope }, `${scope} was opened without a stamp, ${finding}`)
@@ -167,20 +215,19 @@ export class OutdatedStamps {
   }
 
   /**
-   * The checkpoint of this server's session with unconfirmed moves, unless the save descends from that session. This server has then
-   * missed its logout, and the save contains those moves. A session of another line counts as an ancestor unless there is a doubt,
-   * which it raises if it has moved since the save.
+   * The checkpoint of this server's session with unconfirmed moves, unless it precedes the save. A session of another line counts as
+   * earlier unless there is a doubt, which it raises if it has moved since the save.
    */
   private openRival({ mark, number }: DatedSave, isInDoubt: boolean): string | undefined {
-    const { log, numbers } = this.parts
-    const { scope } = mark.checkpoint
+    const own = this.sessionWithOpenMoves(mark.checkpoint.scope)
+    const isRival = own?.line === number.line ? own.number >= number.number : isInDoubt
+    return isRival ? own?.checkpoint : undefined
+  }
+
+  private sessionWithOpenMoves(scope: string): EngineSession | undefined {
+    const { log } = this.parts
     const own = log.hasOpenMoves(scope) ? log.newestMark(scope) : undefined
-    if (!own?.saveNumber) return undefined
-    const isRival =
-      own.saveNumber.line === number.line
-        ? own.saveNumber.number >= number.number || numbers.hasTwin({ ...own, scope }, own.saveNumber)
-        : isInDoubt
-    return isRival ? own.text : undefined
+    return own?.saveNumber && { ...own.saveNumber, checkpoint: own.text }
   }
 
   private canReach(server: string): boolean {
@@ -218,14 +265,17 @@ export class OutdatedStamps {
     const own = this.openRival(save, doubts.length > 0)
     if (own) latest.set(serverId, own)
     else latest.delete(serverId)
-    return [...latest].map(([owner, text]) =>
-      makeSaveMark({
-        kind: 'remote',
-        owner,
-        checkpoint: parseMark(text)!.facts,
-        position: CONFIRMED_POSITION,
-        isClean: false,
-      }),
-    )
+    return [...latest.values()].map(atConfirmedPosition)
   }
+}
+
+function atConfirmedPosition(checkpoint: string): SaveMark {
+  const { facts, serverId } = parseMark(checkpoint)!
+  return makeSaveMark({
+    kind: 'remote',
+    owner: serverId,
+    checkpoint: facts,
+    position: CONFIRMED_POSITION,
+    isClean: false,
+  })
 }

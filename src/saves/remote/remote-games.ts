@@ -1,5 +1,6 @@
 import { remember } from '../../base/util/remember.js'
 import { MAX_SCOPES } from '../../durable/checkpoints/checkpoint-log.js'
+import type { MarkFacts } from '../../durable/checkpoints/mark.js'
 import type { Holder } from '../core/handover.js'
 import { isClaimable, type SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
@@ -150,9 +151,13 @@ export class RemoteGames {
   isSaving(scope: string): boolean {
     if (!this.isPlayedWithStore(scope)) return false
     const game = this.sessionClients.get(scope)!
-    const report = this.reportOf(game)
-    const heardMs = Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)
-    return this.nowMs() - heardMs < SILENT_MS && !report?.failing.some((lag) => lag.scope === scope)
+    return !this.isSilent(game) && !this.reportOf(game)?.failing.some((lag) => lag.scope === scope)
+  }
+
+  /** Whether this session is open in a game that has just been heard from. Unlike `isPlayed`, it needs evidence. */
+  isHeard({ scope, text }: MarkFacts): boolean {
+    const game = this.sessionClients.get(scope)
+    return game?.mark.checkpoint.text === text && this.isPlayed(scope) && !this.isSilent(game)
   }
 
   isPlayedByEngine(scope: string): boolean {
@@ -232,6 +237,12 @@ export class RemoteGames {
    */
   private attends(game: SessionClient): boolean {
     return isClaimable(game.mark) || this.hasListed(game)
+  }
+
+  private isSilent(game: SessionClient): boolean {
+    const report = this.reportOf(game)
+    const heardMs = Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)
+    return this.nowMs() - heardMs >= SILENT_MS
   }
 
   private isLive({ checkpoint }: SaveMark): boolean {

@@ -28,6 +28,7 @@ import { describeDoubts, itemsToCount, type NetMove } from '../../items/checkpoi
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { awaitStartupCheck } from '../../items/checkpoints/startup-wait.js'
 import type { Storage } from '../../items/storage/storage.js'
+import { type Ancestry, ancestryAfter } from '../core/ancestry.js'
 import {
   correctionsOf,
   type Done,
@@ -41,6 +42,7 @@ import {
   type DatedSave,
   datedSave,
   type LoadAction,
+  type OpenAction,
   type OpenRequestFacts,
   type RemoteSave,
   readCarried,
@@ -66,7 +68,7 @@ import { reportSurplus } from '../inventory/outflow.js'
 import { Trade, type TradeStep } from '../inventory/trade.js'
 import { movesReplicated, type SaveParts } from '../save-parts.js'
 import { REMOTE_STORE } from '../stores/known-stores.js'
-import { OutdatedStamps } from './outdated-stamps.js'
+import { type EndSession, OutdatedStamps } from './outdated-stamps.js'
 import { RemoteCarriedMarks } from './remote-carried-marks.js'
 import type { RemoteGames } from './remote-games.js'
 import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
@@ -345,7 +347,7 @@ export class RemoteSessions {
     }
     // A first save would free the insertions that the real one lacks. An engine may well have lost a new chest with its first save.
     if (options.claimed && !save) requireNoOpenMoves(this.parts.log, key)
-    const { linkTo, numbers, outdated } = this.parts
+    const { numbers, outdated } = this.parts
     const number = save?.number === undefined ? undefined : parseSaveNumber(key, save.number)
     const ofSession = mark?.kind === 'manual' ? undefined : mark
     // Only the first request of a claim is checked, because a later login may take the save from one that waits.
@@ -367,8 +369,18 @@ export class RemoteSessions {
       isOutdated,
       equivalent: isOutdated ? outdated.equivalentOf(ofSession) : undefined,
       dated,
-      isOwnerLinked: ofSession !== undefined && linkTo(ofSession.owner) !== undefined,
+      needsCheck: dated !== undefined && this.needsCheck(dated, options),
     })
+  }
+
+  /** A check that has begun goes on, although it has ended the stray session by now. */
+  private needsCheck(save: DatedSave, options: RemoteOpenOptions): boolean {
+    const { checkpoint, owner, text } = save.mark
+    return (
+      this.parts.linkTo(owner) !== undefined ||
+      this.pendingOpens.get(checkpoint.scope)?.text === loadText('check', options, text) ||
+      this.outdatedStamps.strayOf(save) !== undefined
+    )
   }
 
   /**
@@ -528,7 +540,7 @@ export class RemoteSessions {
       case 'wait':
         return undefined
       case 'first-login':
-        return this.begin(login, { how: 'loaded', corrections: [] })
+        return this.openUnstamped(login)
       case 'load-closed':
         return this.begin(login, loadedClosed(action.mark, login))
       case 'refuse-outdated':
@@ -536,13 +548,22 @@ export class RemoteSessions {
         this.parts.outdated.refuse(action.mark)
         return this.performOpen({ ...login, accept: true })
       default: {
-        // What a load has found of a dated save is void once that is known to be outdated, or the game has restarted.
-        const text = login.dated
-          ? `${action.to} ${login.request.instance} ${login.mark!.text}`
-          : login.mark!.text
+        const text = login.dated ? loadText(action.to, login, login.mark!.text) : login.mark!.text
         return this.poll(login, text, (pending) => this.loadBy(action, login, pending))
       }
     }
+  }
+
+  private openUnstamped(login: Login): RemoteSession | undefined {
+    const { claimed, scope } = login
+    const loaded = { how: 'loaded', corrections: [] } as const
+    const text = loadText('first-login', login, scope)
+    const firsts = claimed ? [] : this.parts.numbers.openFirstSessions(scope)
+    if (firsts.length === 0 && this.pendingOpens.get(scope)?.text !== text) return this.begin(login, loaded)
+    return this.poll(login, text, async (pending) => ({
+      ...loaded,
+      follows: await this.outdatedStamps.numberBeside(firsts, this.sessionEnder(login, pending)),
+    }))
   }
 
   private async loadBy(action: LoadAction, login: Login, pending: PendingOpen): Promise<Loaded> {
@@ -561,9 +582,21 @@ export class RemoteSessions {
           isOutdated,
         }
       case 'check':
-        return this.check(action.save, login, pending)
-      case 'correct':
-        return this.correct(action.save, login, pending)
+      case 'correct': {
+        const { save, to } = action
+        const loaded = await (to === 'check'
+          ? this.check(save, login, pending)
+          : this.correct(save, login, pending))
+        await this.outdatedStamps.endStray(save, this.sessionEnder(login, pending))
+        return loaded
+      }
+    }
+  }
+
+  private sessionEnder(login: Login, pending: PendingOpen): EndSession {
+    return async (session) => {
+      const { outcomes } = await this.handOver(session, login, pending, { makesUpFor: () => true })
+      return outcomes?.at(-1)
     }
   }
 
@@ -580,10 +613,7 @@ export class RemoteSessions {
   private async correct(save: DatedSave, login: Login, pending: PendingOpen): Promise<Loaded> {
     const { mark } = save
     const { acceptances, outdated } = this.parts
-    const endSession = (session: SaveMark) =>
-      this.handOver(session, login, pending, { makesUpFor: () => true }).then(({ outcomes }) =>
-        outcomes?.at(-1),
-      )
+    const endSession = this.sessionEnder(login, pending)
     const lacked = await this.outdatedStamps.lackedBy(save, endSession)
     const { doubts, lines, moves } = lacked
     const loadAccepted = async () => {
@@ -666,7 +696,8 @@ export class RemoteSessions {
       hasRevision: claimed,
     })
     const openedMs = Math.max(0, Math.floor(host.environment.clock.wallMs()))
-    const number = printSaveNumber(claimed ? saveNumber : { ...saveNumber, openedMs })
+    const ancestry = ancestryOf(login, saveNumber)
+    const number = printSaveNumber(claimed ? saveNumber : { ...saveNumber, openedMs, ancestry })
     return { ...loaded, mark: text, position: mark.at, isReady: stage === 'open', number }
   }
 
@@ -675,10 +706,10 @@ export class RemoteSessions {
     const { acceptances, host, numbers } = this.parts
     if (claimed || (!mark && 'world' in scopeOfKey(scope)))
       return Buffer.from(host.environment.random.bytes(SESSION_ID_BYTES)).toString('hex')
-    if (!mark) return numbers.firstLineFrom({ scope, checkpoint: undefined }).line
+    if (!mark) return numbers.firstLineFrom({ scope, checkpoint: undefined })
     const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint
     const isAccepted = accept || acceptances.covers(checkpoint, { isOutdated: true })
-    return numbers.firstLineFrom({ scope, checkpoint: checkpoint.text, isAccepted }).line
+    return numbers.firstLineFrom({ scope, checkpoint: checkpoint.text, isAccepted })
   }
 
   private startLoad(scope: string, text: string, load: (pending: PendingOpen) => Promise<Loaded>): void {
@@ -847,6 +878,18 @@ export class RemoteSessions {
       `the save session of ${scope} has ended: it was closed, or the save was opened again`,
     )
   }
+}
+
+/** What a load has found of an engine's save is void once that is known to be outdated, or the game has restarted. */
+function loadText(action: OpenAction['to'], { request }: RemoteOpenOptions, save: string): string {
+  return `${action} ${request.instance} ${save}`
+}
+
+/** A session that has loaded no save of its line has no ancestors, although it may outnumber others. */
+function ancestryOf({ mark, number }: Login, own: SaveNumber): Ancestry | undefined {
+  if (own.number === 1) return undefined
+  if (!mark || mark.kind === 'manual' || !number) return { fromNumber: 1, ancestors: [] }
+  return ancestryAfter(number.ancestry, { checkpoint: mark.checkpoint.text, number: number.number })
 }
 
 function loadedClosed(mark: SaveMark, { isOutdated }: Login): Loaded {
