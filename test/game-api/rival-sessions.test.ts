@@ -460,3 +460,27 @@ for (const loaded of ['newest', 'outdated'] as const)
       t.notMatch(await findings(a), /does not descend/)
     },
   )
+
+t.test('a stray session is undone although an unsaved one has resumed it', async (t) => {
+  const { a, b, load, login, logout, mesh, moved, stock } = await network(t)
+  const disk = await logout(a, await login(a, { held: 64 }))
+  for (const other of 'bc') mesh.cut('a', other)
+  await load(a, await moved(a, await login(a, disk), 'insert'))
+  let newest = disk
+  for (let visit = 0; visit < 3; visit++) newest = await logout(b, await login(b, newest))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.strictSame([(await login(a, newest)).held, await stock()], [64, 0])
+})
+
+t.test('a login that was never saved is no stray, although it follows a missed logout', async (t) => {
+  const { a, b, findings, load, login, logout, mesh, moved, stock } = await network(t)
+  const missed = { ...(await moved(a, await login(a, { held: 64 }), 'insert', 40)), closed: true }
+  await load(a, missed)
+  for (const other of 'bc') mesh.cut('a', other)
+  const newest = await logout(b, await login(b, await logout(b, await login(b, missed))))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.strictSame([(await login(a, newest)).held, await stock()], [24, 40])
+  t.notMatch(await findings(a), /does not descend/)
+})

@@ -248,8 +248,8 @@ export class CheckpointLog {
   }
 
   /** Whether the scope has operations that are neither undone nor final, and so may be missing from its stored save. */
-  hasOpenMoves(scope: string): boolean {
-    return this.since(scope, { at: 0 }).some((move) => !isUndone(move) && !this.isFinal(move))
+  hasOpenMoves(scope: string, from: Pick<Mark, 'at'> = { at: 0 }): boolean {
+    return this.since(scope, from).some((move) => !isUndone(move) && !this.isFinal(move))
   }
 
   /** Whether an operator has made the operation final. */

@@ -47,7 +47,8 @@ export function ancestryAfter(before: Ancestry | undefined, session: NumberedSes
 }
 
 /** Whether a save descends from an earlier session of its line, or undefined if its ancestry does not tell. */
-export function descendsFrom(ancestry: Ancestry, session: NumberedSession): boolean | undefined {
+export function descendsFrom(ancestry: Ancestry | undefined, session: NumberedSession): boolean | undefined {
+  if (!ancestry) return undefined
   const { checkpointHash, number, serverHash } = asAncestor(session)
   const latest = ancestry.ancestors.find((each) => each.serverHash === serverHash)
   if (!latest) return number < ancestry.fromNumber ? undefined : false

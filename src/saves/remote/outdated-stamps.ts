@@ -1,5 +1,6 @@
 import { SaveOwnerUnavailableError } from '../../base/model/errors.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
+import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import {
   type Doubt,
   describeTakeBack,
@@ -12,7 +13,7 @@ import {
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
 import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacked-lines.js'
-import { ancestryAfter, descendsFrom } from '../core/ancestry.js'
+import { descendsFrom } from '../core/ancestry.js'
 import type { FinishedHandover } from '../core/handover.js'
 import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
@@ -99,17 +100,23 @@ export class OutdatedStamps {
   }
 
   /**
-   * This server's *stray* session, which has unconfirmed moves and an earlier number of the save's line, but is no ancestor of the save.
-   * Without the evidence of the ancestry or of a twin, this server has merely missed a logout, and the save contains those moves.
+   * This server's *stray* session, which has an earlier number of the save's line, but is no ancestor of the save. It is the first of
+   * those that have resumed each other, and counts only if unconfirmed moves have followed its mark. Without the evidence of the
+   * ancestry or of a twin, this server has merely missed a logout, and the save contains the moves.
    */
   strayOf({ mark, number }: DatedSave): SaveMark | undefined {
-    const { scope, text } = mark.checkpoint
-    const own = this.sessionWithOpenMoves(scope)
-    if (own?.line !== number.line || own.number >= number.number) return undefined
-    const ancestry = ancestryAfter(number.ancestry, { checkpoint: text, number: number.number })
-    const session = atConfirmedPosition(own.checkpoint)
-    const isAncestor = descendsFrom(ancestry, own) ?? !this.parts.numbers.hasTwin(session.checkpoint, own)
-    return isAncestor ? undefined : session
+    const { log, numbers, serverId } = this.parts
+    const { scope } = mark.checkpoint
+    if (mark.owner === serverId || !log.hasOpenMoves(scope)) return undefined
+    const mayBeAncestor = ({ madeMs, saveNumber, text }: Mark) =>
+      saveNumber?.line !== number.line ||
+      (descendsFrom(number.ancestry, { checkpoint: text, number: saveNumber.number }) ??
+        !numbers.hasTwin({ madeMs, scope, text }, saveNumber))
+    const marks = log.keptMarks(scope)
+    const stray = marks[marks.findLastIndex(mayBeAncestor) + 1]
+    if (!stray || stray.saveNumber!.number >= number.number || !log.hasOpenMoves(scope, stray))
+      return undefined
+    return atConfirmedPosition(stray.text)
   }
 
   /** The first save of the next session would otherwise make the stray's moves final. */
@@ -219,15 +226,12 @@ export class OutdatedStamps {
    * earlier unless there is a doubt, which it raises if it has moved since the save.
    */
   private openRival({ mark, number }: DatedSave, isInDoubt: boolean): string | undefined {
-    const own = this.sessionWithOpenMoves(mark.checkpoint.scope)
-    const isRival = own?.line === number.line ? own.number >= number.number : isInDoubt
-    return isRival ? own?.checkpoint : undefined
-  }
-
-  private sessionWithOpenMoves(scope: string): EngineSession | undefined {
     const { log } = this.parts
+    const { scope } = mark.checkpoint
     const own = log.hasOpenMoves(scope) ? log.newestMark(scope) : undefined
-    return own?.saveNumber && { ...own.saveNumber, checkpoint: own.text }
+    if (!own?.saveNumber) return undefined
+    const isRival = own.saveNumber.line === number.line ? own.saveNumber.number >= number.number : isInDoubt
+    return isRival ? own.text : undefined
   }
 
   private canReach(server: string): boolean {
