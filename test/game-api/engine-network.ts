@@ -56,7 +56,7 @@ export async function network(t: Test, options = {}) {
   /** Starts a game under a new instance, and returns the poll by which its node hears from it. */
   async function startGame(node: MeshNode, instance = 'first'): Promise<() => Promise<Json>> {
     await mesh.passUntil(gameOf(mesh, node).runner.claim('game', instance))
-    return () => call(node, { op: 'saves.attend', holder: { client: 'game', instance } })
+    return () => call(node, { op: 'saves.attend', holder: { client: 'game', instance }, open: [] })
   }
   const stock = () => mesh.pass(2_000).then(() => Number(c.storage('vault').quantity('gem')))
   const findings = async (node: MeshNode) => {

@@ -290,9 +290,12 @@ for (const [when, server, sessions, laterMs] of [
 
 /** What can leave the first session of a player open on server b. */
 const LEFT_OPEN: Record<string, (network: Network, save: Save) => Promise<unknown>> = {
-  'a crash of its game': ({ mesh }) => mesh.pass(3_000),
+  'a crash of its game': ({ mesh }) => mesh.pass(31_000),
   'a restart of its game': async ({ b, startGame }) => (await startGame(b, 'second'))(),
-  'a crash of its node': async ({ mesh }) => mesh.crash('b'),
+  'a crash of its node': async ({ mesh }) => {
+    mesh.crash('b')
+    await mesh.pass(180_000)
+  },
   'a restart of its node': async ({ mesh }) => {
     mesh.crash('b')
     await mesh.start('b')
@@ -315,11 +318,32 @@ for (const [name, leaveOpen] of Object.entries(LEFT_OPEN))
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
 
-t.test('a second login without a stamp ends the first session of a game that is silent', async (t) => {
-  const { a, b, c, call, findings, load, login, logout, confirm, mesh, moved, saved, stock } =
+for (const silent of ['game', 'node'])
+  t.test(
+    `a second login without a stamp waits while the first ${silent} is silent, and then is a twin`,
+    async (t) => {
+      const { b, c, load, login, mesh, open, saved, startGame, stock } = await network(t)
+      const poll = await startGame(b)
+      await saved(b, await login(b, { held: 64 }), 'insert', 40)
+      await mesh.pass(3_000)
+      if (silent === 'node') for (const other of 'ac') mesh.cut('b', other)
+      t.match(await open(c, { held: 64 }), {
+        error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /wait for server b: it has no stamp/ },
+      })
+      mesh.heal()
+      await mesh.pass(20_000)
+      await poll()
+      t.strictSame([(await login(c, await load(c, { held: 64 }))).held, await stock()], [24, 40])
+    },
+  )
+
+t.test('a second login without a stamp ends a first session whose game has frozen', async (t) => {
+  const { a, b, c, call, findings, load, login, logout, confirm, mesh, moved, saved, startGame, stock } =
     await network(t)
+  const poll = await startGame(b)
   const first = await moved(b, await login(b, { held: 64 }), 'insert', 40)
-  await mesh.pass(5_000)
+  await poll()
+  await mesh.pass(31_000)
   const second = await load(c, { held: 64 })
   t.match(await call(b, move('insert', 'gem', 24, { session: first.mark })), ENDED)
   t.match(await findings(c), /without a stamp, although a save with one has been stored/)
@@ -428,7 +452,10 @@ for (const loaded of ['newest', 'outdated'] as const)
       mesh.heal()
       await mesh.pass(30_000)
       t.strictSame([(await login(a, { newest, outdated }[loaded])).held, await stock()], [64, 10])
-      t.match(await findings(a), /does not descend from its last session on this server/)
+      t.match(
+        await findings(a),
+        /does not descend from the last session on this server. Its unconfirmed moves have been undone/,
+      )
     })
 
 t.test('a stray session ends although the owner of the closed save is away', async (t) => {
@@ -483,4 +510,17 @@ t.test('a login that was never saved is no stray, although it follows a missed l
   await mesh.pass(30_000)
   t.strictSame([(await login(a, newest)).held, await stock()], [24, 40])
   t.notMatch(await findings(a), /does not descend/)
+})
+
+t.test('the operator hears if somebody has taken the deposit of a stray session', async (t) => {
+  const { a, b, findings, login, logout, mesh, moved } = await network(t, { withholdUnsaved: false })
+  const disk = await logout(a, await login(a, { held: 64 }))
+  for (const other of 'bc') mesh.cut('a', other)
+  await moved(a, await login(a, disk), 'insert', 30)
+  t.ok(a.storage('vault').tryWithdraw('gem', 30))
+  const newest = await logout(b, await login(b, await logout(b, await login(b, disk))))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.equal((await login(a, newest)).held, 64)
+  t.match(await findings(a), /Not all of its moves could be undone/)
 })

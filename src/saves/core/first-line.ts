@@ -1,6 +1,6 @@
 /**
- * Chooses the line for the save of an engine that has no number to follow. The first half of the line is a hash of the save's *origin*,
- * which is its mark, or the scope of a player without a stamp. The second half is a hash of the lines that the scope has had. Two
+ * Chooses the line for the save of an engine that has no number to follow. The line begins with a hash of the save's *origin*,
+ * which is its mark, or the scope of a player without a stamp. The rest is a hash of the lines that the scope has had. Two
  * logins from that save are therefore twins although their servers have not heard of each other, whereas a later use of the same
  * origin gets another line (invariant U22).
  */
@@ -14,6 +14,8 @@ import { NUMBER_KEPT_MS, type SaveNumber } from './save-number.js'
  * ledgers from `MAX_CLOCK_STEP_MS` before that login, which must include all moves of the first session.
  */
 const SAME_SAVE_MS = 3 * 60_000
+const ORIGIN_DIGITS = 8
+const USE_DIGITS = 2 * SESSION_ID_BYTES - ORIGIN_DIGITS
 
 export interface RecordedNumber extends SaveNumber {
   /** The wall time of its server, rounded down to a minute. */
@@ -36,7 +38,10 @@ export function freshLine(origin: Origin, recorded: readonly SaveNumber[], nowMs
   const isFirstUse =
     origin.checkpoint !== undefined && !origin.isAccepted && linesFrom(origin, recorded).length === 0
   const lines = isFirstUse ? [] : [...new Set(recorded.map(({ line }) => line))].sort()
-  return prefixOf(origin) + halfOfLine(`${period} ${lines}`)
+  for (let attempt = 0; ; attempt++) {
+    const line = prefixOf(origin) + contentHash(`${period} ${attempt} ${lines}`).slice(0, USE_DIGITS)
+    if (!lines.includes(line)) return line
+  }
 }
 
 export function linesFrom(origin: Origin, recorded: readonly SaveNumber[]): string[] {
@@ -59,9 +64,5 @@ export function lineJustBegun(
 }
 
 function prefixOf({ checkpoint, isAccepted = false, scope }: Origin): string {
-  return halfOfLine(`${isAccepted} ${checkpoint ?? scope}`)
-}
-
-function halfOfLine(text: string): string {
-  return contentHash(text).slice(0, SESSION_ID_BYTES)
+  return contentHash(`${isAccepted} ${checkpoint ?? scope}`).slice(0, ORIGIN_DIGITS)
 }

@@ -173,8 +173,7 @@ export class SaveOwner {
   answer(request: HandoverRequest, asker: string): HandoverAnswer {
     try {
       if (request.holder) return { ...DONE, hasEnded: this.parts.games.recall(request.mark, request.holder) }
-      if (request.step === 'is-played')
-        return this.parts.games.isHeard(request.mark.checkpoint) ? IN_USE : DONE
+      if (request.step === 'is-played') return this.isPlayed(request.mark)
       if (request.step === 'fence' && request.mark.isClean)
         return this.parts.outdated.has(request.mark) ? OUTDATED : DONE
       const { scope } = request.mark.checkpoint
@@ -231,6 +230,12 @@ export class SaveOwner {
     const { log } = this.parts
     // All saves of a session in another process share one mark, which its close frees.
     return !log.isGivenUp(checkpoint) || (kind === 'remote' && log.isClosed(checkpoint))
+  }
+
+  private isPlayed({ checkpoint }: SaveMark): HandoverAnswer {
+    const isHeard = this.parts.games.isHeard(checkpoint)
+    if (isHeard === undefined) return DONE
+    return isHeard ? IN_USE : busy('its game is silent')
   }
 
   /** When this server asks itself, the embedded session of the scope is the one that asks. */

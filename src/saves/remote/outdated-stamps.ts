@@ -82,8 +82,9 @@ export class OutdatedStamps {
 
   /**
    * Returns the number that a save without a stamp follows while first sessions of its player are open elsewhere. Nobody is reset while
-   * playing, so beside a game that is still heard from, the save is a copy and its session a twin. Otherwise a crash may have left them
-   * open. The save then ends and outnumbers them, so that it gives nothing up, and they can bank no more.
+   * playing, so beside a game that is still heard from, the save is a copy and its session a twin. If those sessions are over, as after
+   * a crash, the save ends and outnumbers them, and gives nothing up.
+   * @throws SaveOwnerUnavailableError while it is not known which of these holds, and what `end` throws
    */
   async numberBeside(firsts: readonly EngineSession[], end: EndSession): Promise<SaveNumber> {
     const { line } = firsts[0]!
@@ -92,10 +93,14 @@ export class OutdatedStamps {
       sessions.map((mark) => this.channel.ask({ step: 'is-played', mark, offset: 0 })),
     )
     if (answers.some((answer) => answer?.status === 'in-use')) return { line, number: 0 }
-    await this.endAll(
-      sessions.filter((_, index) => answers[index] !== undefined),
-      end,
-    )
+    for (const [index, { checkpoint, owner, text }] of sessions.entries())
+      if (answers[index]?.status !== 'done')
+        throw new SaveOwnerUnavailableError(
+          { scope: checkpoint.scope, serverId: owner, mark: text },
+          answers[index] ? 'busy' : 'unreachable',
+          'it has no stamp, although a first session has just begun there and may still be played; that takes at most three minutes',
+        )
+    await this.endAll(sessions, end)
     return { line, number: 1 }
   }
 
@@ -123,13 +128,15 @@ export class OutdatedStamps {
   async endStray(save: DatedSave, end: EndSession): Promise<void> {
     const stray = this.strayOf(save)
     if (!stray) return
-    await this.endAll([stray], end)
+    const outcome = await end(stray)
+    if (outcome?.state === 'reconciled') this.release(stray)
     const { scope } = stray.checkpoint
-    this.parts.outdated.report(
-      'outdated',
-      { scope },
-      `the save of ${scope} does not descend from its last session on this server. That session's unconfirmed moves have been undone, but what it has deposited before may exist twice`,
-    )
+    const isUndone = outcome?.state === 'reconciled' && outcome.corrections.length === 0
+    const finding = isUndone
+      ? 'Its unconfirmed moves have been undone, but what it has deposited before may exist twice'
+      : 'Not all of its moves could be undone, so items may be doubled or lost'
+    const message = `the save of ${scope} does not descend from the last session on this server. ${finding}`
+    this.parts.outdated.report(isUndone ? 'outdated' : 'doubled', { scope }, message)
   }
 
   /**
@@ -244,8 +251,12 @@ export class OutdatedStamps {
       if ((await end(session))?.state !== 'reconciled') continue
       if (session.checkpoint.text === accepted?.checkpoint.text) continue
       // The lines have its corrections too, so no save has to store them first.
-      void this.channel.ask({ step: 'release', mark: session, offset: 0 })
+      this.release(session)
     }
+  }
+
+  private release(session: SaveMark): void {
+    void this.channel.ask({ step: 'release', mark: session, offset: 0 })
   }
 
   /**

@@ -154,10 +154,10 @@ export class RemoteGames {
     return !this.isSilent(game) && !this.reportOf(game)?.failing.some((lag) => lag.scope === scope)
   }
 
-  /** Whether this session is open in a game that has just been heard from. Unlike `isPlayed`, it needs evidence. */
-  isHeard({ scope, text }: MarkFacts): boolean {
+  /** Whether the game of this session has just been heard from, or undefined if the session is over. */
+  isHeard({ scope, text }: MarkFacts): boolean | undefined {
     const game = this.sessionClients.get(scope)
-    return game?.mark.checkpoint.text === text && this.isPlayed(scope) && !this.isSilent(game)
+    return game?.mark.checkpoint.text === text && this.isPlayed(scope) ? !this.isSilent(game) : undefined
   }
 
   isPlayedByEngine(scope: string): boolean {

@@ -885,7 +885,7 @@ function loadText(action: OpenAction['to'], { request }: RemoteOpenOptions, save
   return `${action} ${request.instance} ${save}`
 }
 
-/** A session that has loaded no save of its line has no ancestors, although it may outnumber others. */
+/** A save without a stamp that outnumbers first sessions has no ancestors, which makes strays of those. */
 function ancestryOf({ mark, number }: Login, own: SaveNumber): Ancestry | undefined {
   if (own.number === 1) return undefined
   if (!mark || mark.kind === 'manual' || !number) return { fromNumber: 1, ancestors: [] }
