@@ -23,10 +23,14 @@ export async function network(t: Test, options = {}) {
   await mesh.pass(5_000)
   const call = (node: MeshNode, operation: object) => gameOf(mesh, node).call(operation)
 
+  /** The polls of the games that are running, which they send while a login is pending. */
+  const running = new Map<MeshNode, () => Promise<Json>>()
+
   async function open(node: MeshNode, { held, ...stamp }: Save, more = {}): Promise<Json> {
     for (let counted = {}; ; await mesh.pass(20)) {
       const result = await call(node, { op: 'saves.open', scope, ...stamp, ...counted, ...options, ...more })
       if (!result.pending) return result
+      for (const poll of running.values()) await poll()
       if (result.count) counted = { held: result.count.map(({ key }: Json) => ({ key, amount: held })) }
     }
   }
@@ -53,10 +57,16 @@ export async function network(t: Test, options = {}) {
   const saved = async (node: MeshNode, save: Save, op: 'insert' | 'take', wanted = 64) =>
     confirm(node, await moved(node, save, op, wanted))
   const logout = (node: MeshNode, save: Save) => confirm(node, { ...save, closed: true })
-  /** Starts a game under a new instance, and returns the poll by which its node hears from it. */
-  async function startGame(node: MeshNode, instance = 'first'): Promise<() => Promise<Json>> {
+  /** Starts a game under a new instance. It polls its node until `freeze` is called, and again after `thaw`. */
+  async function startGame(node: MeshNode, instance = 'first') {
     await mesh.passUntil(gameOf(mesh, node).runner.claim('game', instance))
-    return () => call(node, { op: 'saves.attend', holder: { client: 'game', instance }, open: [] })
+    const thaw = async (current = node, open: readonly string[] = []) => {
+      const poll = () => call(current, { op: 'saves.attend', holder: { client: 'game', instance }, open })
+      running.set(node, poll)
+      await poll()
+    }
+    await thaw()
+    return { thaw, freeze: () => running.delete(node) }
   }
   const stock = () => mesh.pass(2_000).then(() => Number(c.storage('vault').quantity('gem')))
   const findings = async (node: MeshNode) => {

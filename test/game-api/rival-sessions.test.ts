@@ -242,12 +242,11 @@ for (const [name, prepare] of Object.entries(WITHOUT_NUMBER))
         const servers = await network(t)
         const { b, c, call, confirm, load, login, mesh, saved, stock } = servers
         const disk = await prepare(servers)
-        const poll = await servers.startGame(b)
+        await servers.startGame(b)
         const first = await load(b, disk)
         const early = lagMs === 0 ? await load(c, disk) : undefined
         await saved(b, await confirm(b, first), 'insert', 40)
         await mesh.pass(2_000 + lagMs)
-        await poll()
         const second = early ?? (await load(c, disk))
         t.match(
           await call(c, { op: 'saves.confirm', session: second.mark, position: second.position }),
@@ -288,61 +287,70 @@ for (const [when, server, sessions, laterMs] of [
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
 
-/** What can leave the first session of a player open on server b. */
+/** What can follow the last poll of the game on server b, and leave a player's first session open. */
 const LEFT_OPEN: Record<string, (network: Network, save: Save) => Promise<unknown>> = {
-  'a crash of its game': ({ mesh }) => mesh.pass(31_000),
-  'a restart of its game': async ({ b, startGame }) => (await startGame(b, 'second'))(),
-  'a crash of its node': async ({ mesh }) => {
-    mesh.crash('b')
-    await mesh.pass(180_000)
-  },
+  'a crash of its game': async () => {},
+  'a restart of its game': ({ b, startGame }) => startGame(b, 'second'),
+  'a crash of its node': async ({ mesh }) => mesh.crash('b'),
   'a restart of its node': async ({ mesh }) => {
     mesh.crash('b')
     await mesh.start('b')
-    await mesh.pass(20_000)
   },
   'a handover': ({ a, load }, save) => load(a, save),
 }
 
 for (const [name, leaveOpen] of Object.entries(LEFT_OPEN))
-  t.test(`a player who is reset after ${name} keeps the new kit`, async (t) => {
+  t.test(`a player who is reset at once after ${name} keeps the new kit`, async (t) => {
     const servers = await network(t)
-    const { a, b, c, login, logout, mesh, saved, startGame, stock } = servers
-    const poll = await startGame(b)
+    const { a, b, c, login, logout, mesh, open, saved, startGame, stock } = servers
+    const game = await startGame(b)
     const save = await saved(b, await login(b, { held: 64 }), 'insert')
     await mesh.pass(2_000)
-    await poll()
+    await game.thaw()
+    game.freeze()
     await leaveOpen(servers, save)
+    while ((await open(c, { held: 64 })).error?.code === 'SAVE_OWNER_UNAVAILABLE') await mesh.pass(10_000)
     const anew = await logout(c, await saved(c, await login(c, { held: 64 }), 'insert', 10))
     await mesh.pass(2_000)
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
 
-for (const silent of ['game', 'node'])
-  t.test(
-    `a second login without a stamp waits while the first ${silent} is silent, and then is a twin`,
-    async (t) => {
-      const { b, c, load, login, mesh, open, saved, startGame, stock } = await network(t)
-      const poll = await startGame(b)
-      await saved(b, await login(b, { held: 64 }), 'insert', 40)
-      await mesh.pass(3_000)
-      if (silent === 'node') for (const other of 'ac') mesh.cut('b', other)
-      t.match(await open(c, { held: 64 }), {
-        error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /wait for server b: it has no stamp/ },
-      })
-      mesh.heal()
-      await mesh.pass(20_000)
-      await poll()
-      t.strictSame([(await login(c, await load(c, { held: 64 }))).held, await stock()], [24, 40])
-    },
-  )
+for (const silence of ['pause of the game', 'split', 'restart of the node'])
+  t.test(`a second login without a stamp waits during a ${silence}, and then is a twin`, async (t) => {
+    const { b, c, load, login, mesh, open, saved, startGame, stock } = await network(t)
+    const game = await startGame(b)
+    const first = await saved(b, await login(b, { held: 64 }), 'insert', 40)
+    await mesh.pass(3_000)
+    game.freeze()
+    if (silence === 'split') for (const other of 'ac') mesh.cut('b', other)
+    if (silence === 'restart of the node') mesh.crash('b')
+    const node = silence === 'restart of the node' ? await mesh.start('b') : b
+    await mesh.pass(5_000)
+    t.match(await open(c, { held: 64 }), {
+      error: { code: 'SAVE_OWNER_UNAVAILABLE', message: /wait for server b: it has no stamp/ },
+    })
+    mesh.heal()
+    await game.thaw(node, [first.mark!])
+    await mesh.pass(20_000)
+    t.strictSame([(await login(c, await load(c, { held: 64 }))).held, await stock()], [24, 40])
+  })
+
+t.test('a game that does not poll shows by its next save that the waiting login is a twin', async (t) => {
+  const { b, c, load, login, mesh, open, saved, stock } = await network(t)
+  const first = await login(b, { held: 64 })
+  await mesh.pass(3_000)
+  t.match(await open(c, { held: 64 }), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
+  await saved(b, first, 'insert', 40)
+  await mesh.pass(10_000)
+  t.strictSame([(await login(c, await load(c, { held: 64 }))).held, await stock()], [24, 40])
+})
 
 t.test('a second login without a stamp ends a first session whose game has frozen', async (t) => {
   const { a, b, c, call, findings, load, login, logout, confirm, mesh, moved, saved, startGame, stock } =
     await network(t)
-  const poll = await startGame(b)
+  const game = await startGame(b)
   const first = await moved(b, await login(b, { held: 64 }), 'insert', 40)
-  await poll()
+  game.freeze()
   await mesh.pass(31_000)
   const second = await load(c, { held: 64 })
   t.match(await call(b, move('insert', 'gem', 24, { session: first.mark })), ENDED)
@@ -374,10 +382,9 @@ t.test('a client that stores no number plays on from server to server', async (t
 
 t.test('the operator hears of a save without a stamp that counts as a second login', async (t) => {
   const { b, c, findings, load, login, mesh, startGame } = await network(t)
-  const poll = await startGame(b)
+  await startGame(b)
   await login(b, { held: 64 })
   await mesh.pass(2_000)
-  await poll()
   await load(c, { held: 64 })
   t.match(await findings(c), /without a stamp, while its first session was open on another server/)
 })
@@ -454,7 +461,7 @@ for (const loaded of ['newest', 'outdated'] as const)
       t.strictSame([(await login(a, { newest, outdated }[loaded])).held, await stock()], [64, 10])
       t.match(
         await findings(a),
-        /does not descend from the last session on this server. Its unconfirmed moves have been undone/,
+        /does not descend from the last session on this server. That session's unconfirmed moves have been undone/,
       )
     })
 
@@ -522,5 +529,5 @@ t.test('the operator hears if somebody has taken the deposit of a stray session'
   mesh.heal()
   await mesh.pass(30_000)
   t.equal((await login(a, newest)).held, 64)
-  t.match(await findings(a), /Not all of its moves could be undone/)
+  t.match(await findings(a), /Not all moves of that session could be undone/)
 })

@@ -985,7 +985,7 @@ export class TradeRefusedError extends SiloMeshError {
   }
 }
 
-/** The save was not closed cleanly, and the server that wrote it has not reconciled it in time. Try again later. */
+/** The save has to wait for another server, usually the one that has left it open and has not reconciled it in time. Try again later. */
 export class SaveOwnerUnavailableError extends SiloMeshError {
   readonly code = 'SAVE_OWNER_UNAVAILABLE'
   readonly retryable = true

@@ -233,7 +233,7 @@ export class SaveOwner {
   }
 
   private isPlayed({ checkpoint }: SaveMark): HandoverAnswer {
-    const isHeard = this.parts.games.isHeard(checkpoint)
+    const isHeard = this.parts.games.isHeardSinceAsked(checkpoint)
     if (isHeard === undefined) return DONE
     return isHeard ? IN_USE : busy('its game is silent')
   }

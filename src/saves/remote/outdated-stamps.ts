@@ -1,4 +1,5 @@
 import { SaveOwnerUnavailableError } from '../../base/model/errors.js'
+import { pause } from '../../base/util/deadline.js'
 import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import {
@@ -25,6 +26,9 @@ import type { EngineSession } from '../handover/save-numbers.js'
 import type { SaveParts } from '../save-parts.js'
 
 const LEARN_NUMBERS_MS = 5_000
+/** A game that is running polls its node several times within these attempts. */
+const PLAYED_ATTEMPTS = 20
+const PLAYED_PAUSE_MS = 100
 
 /** Hands a session over at the position in its mark, which ends it and undoes its later moves. */
 export type EndSession = (session: SaveMark) => Promise<FinishedHandover | undefined>
@@ -82,24 +86,32 @@ export class OutdatedStamps {
 
   /**
    * Returns the number that a save without a stamp follows while first sessions of its player are open elsewhere. Nobody is reset while
-   * playing, so beside a game that is still heard from, the save is a copy and its session a twin. If those sessions are over, as after
+   * playing, so beside a game that is heard from after this login, the save is a copy and its session a twin. If those sessions are over, as after
    * a crash, the save ends and outnumbers them, and gives nothing up.
    * @throws SaveOwnerUnavailableError while it is not known which of these holds, and what `end` throws
    */
   async numberBeside(firsts: readonly EngineSession[], end: EndSession): Promise<SaveNumber> {
     const { line } = firsts[0]!
-    const sessions = firsts.map(({ checkpoint }) => atConfirmedPosition(checkpoint))
-    const answers = await Promise.all(
-      sessions.map((mark) => this.channel.ask({ step: 'is-played', mark, offset: 0 })),
-    )
-    if (answers.some((answer) => answer?.status === 'in-use')) return { line, number: 0 }
-    for (const [index, { checkpoint, owner, text }] of sessions.entries())
-      if (answers[index]?.status !== 'done')
+    const { host, membershipOf } = this.parts
+    const sessions = firsts
+      .map(({ checkpoint }) => atConfirmedPosition(checkpoint))
+      .filter(({ owner }) => membershipOf(owner) !== 'departed')
+    for (let attempt = 1; ; attempt++) {
+      const answers = await Promise.all(
+        sessions.map((mark) => this.channel.ask({ step: 'is-played', mark, offset: 0 })),
+      )
+      if (answers.some((answer) => answer?.status === 'in-use')) return { line, number: 0 }
+      const silent = sessions.find((_, index) => answers[index]?.status !== 'done')
+      if (!silent) break
+      const isUnreachable = answers.includes(undefined)
+      if (isUnreachable || attempt === PLAYED_ATTEMPTS)
         throw new SaveOwnerUnavailableError(
-          { scope: checkpoint.scope, serverId: owner, mark: text },
-          answers[index] ? 'busy' : 'unreachable',
+          { scope: silent.checkpoint.scope, serverId: silent.owner, mark: silent.text },
+          isUnreachable ? 'unreachable' : 'busy',
           'it has no stamp, although a first session has just begun there and may still be played; that takes at most three minutes',
         )
+      await pause(host.environment.scheduler, PLAYED_PAUSE_MS)
+    }
     await this.endAll(sessions, end)
     return { line, number: 1 }
   }
@@ -133,8 +145,8 @@ export class OutdatedStamps {
     const { scope } = stray.checkpoint
     const isUndone = outcome?.state === 'reconciled' && outcome.corrections.length === 0
     const finding = isUndone
-      ? 'Its unconfirmed moves have been undone, but what it has deposited before may exist twice'
-      : 'Not all of its moves could be undone, so items may be doubled or lost'
+      ? "That session's unconfirmed moves have been undone. Unless the save was reset on purpose, its confirmed deposits may exist twice"
+      : 'Not all moves of that session could be undone, so items may be doubled or lost'
     const message = `the save of ${scope} does not descend from the last session on this server. ${finding}`
     this.parts.outdated.report(isUndone ? 'outdated' : 'doubled', { scope }, message)
   }

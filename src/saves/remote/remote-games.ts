@@ -66,6 +66,9 @@ export class RemoteGames {
   private readonly reports = new Map<string, KeptReport>()
   /** By scope, for this run of the node. At most `MAX_SCOPES`. */
   private readonly sessionClients = new Map<string, SessionClient>()
+  /** By the checkpoint of the session. At most `MAX_RECALLS`. */
+  private readonly firstAskedMs = new Map<string, number>()
+  private readonly startedMs: number
   private hasInheritedSessions: boolean | undefined
   private hasEngineSessions = false
   private round: Iterator<string, undefined> | undefined
@@ -74,7 +77,9 @@ export class RemoteGames {
     private readonly parts: Pick<SaveParts, 'host' | 'log'>,
     /** The instance that has last claimed the name of a client. */
     private readonly instanceOf: (client: string) => string | undefined,
-  ) {}
+  ) {
+    this.startedMs = this.nowMs()
+  }
 
   /** Asks a game to close its session, and returns whether there is evidence that the session is over. */
   recall(mark: SaveMark, holder: Holder): boolean {
@@ -151,13 +156,24 @@ export class RemoteGames {
   isSaving(scope: string): boolean {
     if (!this.isPlayedWithStore(scope)) return false
     const game = this.sessionClients.get(scope)!
-    return !this.isSilent(game) && !this.reportOf(game)?.failing.some((lag) => lag.scope === scope)
+    const isFailing = this.reportOf(game)?.failing.some((lag) => lag.scope === scope)
+    return this.nowMs() - this.lastHeardMs(game) < SILENT_MS && !isFailing
   }
 
-  /** Whether the game of this session has just been heard from, or undefined if the session is over. */
-  isHeard({ scope, text }: MarkFacts): boolean | undefined {
-    const game = this.sessionClients.get(scope)
-    return game?.mark.checkpoint.text === text && this.isPlayed(scope) ? !this.isSilent(game) : undefined
+  /**
+   * Whether the game of a session has been heard from since this was first asked, which shows that it was playing then. The answer is
+   * undefined if the session is over. After a restart of this node, its game gets some time to list it.
+   */
+  isHeardSinceAsked({ scope, text }: MarkFacts): boolean | undefined {
+    const known = this.sessionClients.get(scope)
+    const game = known?.mark.checkpoint.text === text ? known : undefined
+    const askedMs = this.firstAskedMs.get(text)
+    if (game && askedMs !== undefined && this.lastHeardMs(game) > askedMs) return true
+    const mayBeListed =
+      this.parts.log.remoteMark(scope)?.text === text && this.nowMs() - this.startedMs < REPORT_KEPT_MS
+    if (game ? !this.isPlayed(scope) : !mayBeListed) return undefined
+    remember(this.firstAskedMs, text, askedMs ?? this.nowMs(), MAX_RECALLS)
+    return false
   }
 
   isPlayedByEngine(scope: string): boolean {
@@ -239,10 +255,9 @@ export class RemoteGames {
     return isClaimable(game.mark) || this.hasListed(game)
   }
 
-  private isSilent(game: SessionClient): boolean {
+  private lastHeardMs(game: SessionClient): number {
     const report = this.reportOf(game)
-    const heardMs = Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)
-    return this.nowMs() - heardMs >= SILENT_MS
+    return Math.max(game.heardMs, report ? report.untilMs - REPORT_KEPT_MS : game.heardMs)
   }
 
   private isLive({ checkpoint }: SaveMark): boolean {
