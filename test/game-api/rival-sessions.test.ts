@@ -486,12 +486,14 @@ for (const loaded of ['newest', 'outdated'] as const)
       for (const [one, other] of ['ab', 'ac', 'bc']) mesh.cut(one!, other!)
       await login(c, disk)
       const missed = { ...(await moved(a, await login(a, disk), 'insert', 40)), closed: true }
+      mesh.crash('a')
       const outdated = await logout(b, await login(b, missed))
       const newest = await logout(b, await login(b, outdated))
       mesh.heal()
+      const restarted = await mesh.start('a')
       await mesh.pass(30_000)
-      t.strictSame([(await login(a, { newest, outdated }[loaded])).held, await stock()], [24, 40])
-      t.notMatch(await findings(a), /does not descend/)
+      t.strictSame([(await login(restarted, { newest, outdated }[loaded])).held, await stock()], [24, 40])
+      t.notMatch(await findings(restarted), /does not descend/)
     },
   )
 
@@ -511,12 +513,12 @@ t.test('a login that was never saved is no stray, although it follows a missed l
   const { a, b, findings, load, login, logout, mesh, moved, stock } = await network(t)
   const missed = { ...(await moved(a, await login(a, { held: 64 }), 'insert', 40)), closed: true }
   await load(a, missed)
-  for (const other of 'bc') mesh.cut('a', other)
+  mesh.crash('a')
   const newest = await logout(b, await login(b, await logout(b, await login(b, missed))))
-  mesh.heal()
+  const restarted = await mesh.start('a')
   await mesh.pass(30_000)
-  t.strictSame([(await login(a, newest)).held, await stock()], [24, 40])
-  t.notMatch(await findings(a), /does not descend/)
+  t.strictSame([(await login(restarted, newest)).held, await stock()], [24, 40])
+  t.notMatch(await findings(restarted), /does not descend/)
 })
 
 t.test('the operator hears if somebody has taken the deposit of a stray session', async (t) => {
@@ -531,3 +533,17 @@ t.test('the operator hears if somebody has taken the deposit of a stray session'
   t.equal((await login(a, newest)).held, 64)
   t.match(await findings(a), /Not all moves of that session could be undone/)
 })
+
+t.test(
+  'an older copy undoes the deposit of a later session whose logout was missed, and gives nothing up',
+  async (t) => {
+    const { a, b, login, logout, mesh, moved, stock } = await network(t)
+    const copy = await logout(b, await login(b, { held: 64 }))
+    const missed = { ...(await moved(a, await login(a, copy), 'insert', 40)), closed: true }
+    mesh.crash('a')
+    await logout(b, await login(b, missed))
+    const restarted = await mesh.start('a')
+    await mesh.pass(30_000)
+    t.strictSame([(await login(restarted, copy)).held, await stock()], [64, 0])
+  },
+)

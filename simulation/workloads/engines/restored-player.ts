@@ -49,6 +49,10 @@ export class RestoredPlayer {
   private late: Save | undefined
   /** How many sessions have been given each number. A correction repeats that of an idle session which its server cannot know of. */
   private readonly numbers = new Map<string, number>()
+  /** What the storage has according to the latest save whose confirmation was answered. */
+  private confirmedBanked = 0
+  /** By server, what a closed save has banked beyond that, until that server answers a confirmation. */
+  private readonly missedLogouts = new Map<number, number>()
   private lives = 0
   private session: AttendedSession | undefined
   private isIdle = false
@@ -157,13 +161,22 @@ export class RestoredPlayer {
     const live = { held: held - taken, banked: banked + taken + (this.left ?? 0), stamp }
     // The moves after the newest save are undone, so the storage has what that has banked.
     const expected = this.newest?.banked ?? banked
-    if (live.banked !== expected)
+    if (!this.undoableAmounts().includes(expected - live.banked))
       this.fail(
         lane,
         `a save that lacks ${expected - banked} items gives up ${taken}, and ${this.left} are left`,
       )
     this.newest = undefined
     this.save(lane, live, () => this.play(lane, live))
+  }
+
+  /**
+   * The correction of an older copy also undoes the last moves of a later session whose server has missed its logout. The count stays
+   * exact, which `disagreement` checks against the storage.
+   */
+  private undoableAmounts(): number[] {
+    const missed = this.newest ? [...this.missedLogouts.values()] : []
+    return missed.reduce((sums, amount) => sums.flatMap((sum) => [sum, sum + amount]), [0])
   }
 
   private play(lane: GameLane, live: Save): void {
@@ -205,9 +218,12 @@ export class RestoredPlayer {
     const { closed = false, mark, position } = save.stamp!
     this.stored = save
     this.copies = [...this.copies, save].slice(-COPIES_KEPT)
+    if (closed) this.missedLogouts.set(lane.server.number, save.banked - this.confirmedBanked)
     this.call(lane, { op: 'saves.confirm', session: mark, position, closed }, ({ error }) => {
       if (error?.code === 'SCOPE_CLOSED' && this.isTwin(save)) return this.loginSoon()
       if (error) this.fail(lane, `a save cannot be confirmed: ${error.message}`)
+      this.confirmedBanked = save.banked
+      this.missedLogouts.delete(lane.server.number)
       then()
     })
   }
@@ -228,6 +244,7 @@ export class RestoredPlayer {
     this.stored = { held: STARTING_ITEMS, banked: 0 }
     this.copies = []
     this.numbers.clear()
+    this.missedLogouts.clear()
     this.newest = undefined
     this.late = undefined
     this.loginSoon()
@@ -248,7 +265,7 @@ export class RestoredPlayer {
   }
 }
 
-/** The line and the number, without the time. */
+/** The line and the number, without the time and the ancestry. */
 function sessionOf({ number }: { readonly number: string }): string {
-  return number.slice(0, number.lastIndexOf(':'))
+  return number.split(':', 2).join(':')
 }
