@@ -315,6 +315,22 @@ for (const [name, leaveOpen] of Object.entries(LEFT_OPEN))
     t.strictSame([(await login(a, anew)).held, await stock()], [54, 74])
   })
 
+t.test(
+  'neither an earlier login nor the report of its end makes a first session count as played',
+  async (t) => {
+    const { b, c, call, load, login, mesh, open, saved, startGame, stock } = await network(t)
+    const game = await startGame(b)
+    const first = await saved(b, await login(b, { held: 64 }), 'insert')
+    await mesh.pass(2_000)
+    await load(c, { held: 64 })
+    await game.thaw()
+    game.freeze()
+    t.match(await open(c, { held: 64 }), { error: { code: 'SAVE_OWNER_UNAVAILABLE' } })
+    await call(b, { op: 'saves.attend', holder: { client: 'game', instance: 'first' }, ended: [first.mark] })
+    t.strictSame([(await login(c, await login(c, { held: 64 }))).held, await stock()], [64, 64])
+  },
+)
+
 for (const silence of ['pause of the game', 'split', 'restart of the node'])
   t.test(`a second login without a stamp waits during a ${silence}, and then is a twin`, async (t) => {
     const { b, c, load, login, mesh, open, saved, startGame, stock } = await network(t)

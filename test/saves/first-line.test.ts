@@ -12,12 +12,7 @@ const first = { line: lineAt(NOW_MS), number: 1, recordedMs: NOW_MS, isOwn: fals
 
 t.test('a line can be joined only while it has just begun on another server', async (t) => {
   t.equal(lineJustBegun(ORIGIN, [first], NOW_MS + 3 * MINUTE_MS - 1), first.line)
-  for (const change of [
-    { recordedMs: NOW_MS - 3 * MINUTE_MS },
-    { recordedMs: NOW_MS + 3 * MINUTE_MS },
-    { number: 2 },
-    { isOwn: true },
-  ])
+  for (const change of [{ recordedMs: NOW_MS - 3 * MINUTE_MS }, { number: 2 }, { isOwn: true }])
     t.equal(
       lineJustBegun(ORIGIN, [first, { ...first, ...change }], NOW_MS),
       undefined,

@@ -56,7 +56,7 @@ export function lineJustBegun(
   nowMs: number,
 ): string | undefined {
   const hasJustBegunElsewhere = ({ isOwn, number, recordedMs }: RecordedNumber) =>
-    number === 1 && !isOwn && Math.abs(nowMs - recordedMs) < SAME_SAVE_MS
+    number === 1 && !isOwn && nowMs - recordedMs < SAME_SAVE_MS
   const latestFirst = recorded.toSorted((one, other) => other.recordedMs - one.recordedMs)
   return linesFrom(origin, latestFirst).find((line) =>
     recorded.filter((each) => each.line === line).every(hasJustBegunElsewhere),

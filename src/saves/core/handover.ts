@@ -26,8 +26,8 @@ export interface Holder {
  * - 'release': a newer save contains the corrections, so the owner may free them. It is not answered.
  * - 'notice': the mark's owner sends this to all others before a lent session reads the save; see `LentNotices`.
  * - 'tallies': asks a host of worlds, and not the owner, what has followed the mark there; see `LostLogs`.
- * - 'is-played': ends nothing, and is done if the engine's session is over. The answer is 'busy' until its game has been heard from since the
- *   first such request, and 'in-use' from then on.
+ * - 'is-played': ends nothing, and is done if the engine's session is over. Otherwise the answer is 'in-use' if its game has been heard from
+ *   since an earlier such request, and 'busy' if not.
  */
 export interface HandoverRequest {
   readonly step: 'fence' | 'fence-if-unused' | 'reconcile' | 'release' | 'notice' | 'tallies' | 'is-played'

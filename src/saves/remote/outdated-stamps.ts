@@ -108,7 +108,7 @@ export class OutdatedStamps {
         throw new SaveOwnerUnavailableError(
           { scope: silent.checkpoint.scope, serverId: silent.owner, mark: silent.text },
           isUnreachable ? 'unreachable' : 'busy',
-          'it has no stamp, although a first session has just begun there and may still be played; that takes at most three minutes',
+          'it has no stamp, although a first session has just begun there and may still be played; try again for about three minutes',
         )
       await pause(host.environment.scheduler, PLAYED_PAUSE_MS)
     }

@@ -66,8 +66,8 @@ export class RemoteGames {
   private readonly reports = new Map<string, KeptReport>()
   /** By scope, for this run of the node. At most `MAX_SCOPES`. */
   private readonly sessionClients = new Map<string, SessionClient>()
-  /** By the checkpoint of the session. At most `MAX_RECALLS`. */
-  private readonly firstAskedMs = new Map<string, number>()
+  /** Since when a login waits to hear from the game of a session, by its checkpoint. At most `MAX_RECALLS`. */
+  private readonly askedMs = new Map<string, number>()
   private readonly startedMs: number
   private hasInheritedSessions: boolean | undefined
   private hasEngineSessions = false
@@ -161,19 +161,23 @@ export class RemoteGames {
   }
 
   /**
-   * Whether the game of a session has been heard from since this was first asked, which shows that it was playing then. The answer is
+   * Whether the game of a session has been heard from since an earlier call, which shows that it was playing then. The answer is
    * undefined if the session is over. After a restart of this node, its game gets some time to list it.
    */
   isHeardSinceAsked({ scope, text }: MarkFacts): boolean | undefined {
+    const nowMs = this.nowMs()
     const known = this.sessionClients.get(scope)
     const game = known?.mark.checkpoint.text === text ? known : undefined
-    const askedMs = this.firstAskedMs.get(text)
-    if (game && askedMs !== undefined && this.lastHeardMs(game) > askedMs) return true
     const mayBeListed =
-      this.parts.log.remoteMark(scope)?.text === text && this.nowMs() - this.startedMs < REPORT_KEPT_MS
+      this.parts.log.remoteMark(scope)?.text === text && nowMs - this.startedMs < REPORT_KEPT_MS
     if (game ? !this.isPlayed(scope) : !mayBeListed) return undefined
-    remember(this.firstAskedMs, text, askedMs ?? this.nowMs(), MAX_RECALLS)
-    return false
+    const earlierMs = this.askedMs.get(text) ?? nowMs
+    // An old question may be that of another login. Only a game that does not poll needs longer to be heard.
+    const askedMs = game && this.attends(game) && nowMs - earlierMs > SILENT_MS ? nowMs : earlierMs
+    const isHeard = game !== undefined && this.lastHeardMs(game) > askedMs
+    if (isHeard) this.askedMs.delete(text)
+    else remember(this.askedMs, text, askedMs, MAX_RECALLS)
+    return isHeard
   }
 
   isPlayedByEngine(scope: string): boolean {
