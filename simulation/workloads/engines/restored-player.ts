@@ -52,7 +52,7 @@ export class RestoredPlayer {
   /** What the storage has according to the latest save whose confirmation was answered. */
   private confirmedBanked = 0
   /** By server, what a closed save has banked beyond that, until that server answers a confirmation. */
-  private readonly missedLogouts = new Map<number, number>()
+  private readonly missedLogouts = new Map<number, { readonly save: Save; readonly amount: number }>()
   private lives = 0
   private session: AttendedSession | undefined
   private isIdle = false
@@ -171,11 +171,15 @@ export class RestoredPlayer {
   }
 
   /**
-   * The correction of an older copy also undoes the last moves of a later session whose server has missed its logout. The count stays
-   * exact, which `disagreement` checks against the storage.
+   * The correction of an older copy also undoes the last moves of a later session whose server has missed its logout. It then takes
+   * that much less from the copy, so the count stays exact.
    */
   private undoableAmounts(): number[] {
-    const missed = this.newest ? [...this.missedLogouts.values()] : []
+    const copy = this.stored.stamp
+    if (!this.newest || !copy) return [0]
+    const missed = [...this.missedLogouts.values()]
+      .filter(({ save: { stamp } }) => stamp !== copy && numberOf(stamp!) >= numberOf(copy))
+      .map(({ amount }) => amount)
     return missed.reduce((sums, amount) => sums.flatMap((sum) => [sum, sum + amount]), [0])
   }
 
@@ -218,7 +222,8 @@ export class RestoredPlayer {
     const { closed = false, mark, position } = save.stamp!
     this.stored = save
     this.copies = [...this.copies, save].slice(-COPIES_KEPT)
-    if (closed) this.missedLogouts.set(lane.server.number, save.banked - this.confirmedBanked)
+    if (closed)
+      this.missedLogouts.set(lane.server.number, { save, amount: save.banked - this.confirmedBanked })
     this.call(lane, { op: 'saves.confirm', session: mark, position, closed }, ({ error }) => {
       if (error?.code === 'SCOPE_CLOSED' && this.isTwin(save)) return this.loginSoon()
       if (error) this.fail(lane, `a save cannot be confirmed: ${error.message}`)
@@ -268,4 +273,8 @@ export class RestoredPlayer {
 /** The line and the number, without the time and the ancestry. */
 function sessionOf({ number }: { readonly number: string }): string {
   return number.split(':', 2).join(':')
+}
+
+function numberOf({ number }: { readonly number: string }): number {
+  return Number(number.split(':')[1])
 }
