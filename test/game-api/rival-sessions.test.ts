@@ -331,6 +331,26 @@ t.test(
   },
 )
 
+for (const [isRunning, held] of [
+  [true, 0],
+  [false, 64],
+] as const)
+  t.test(
+    `a logout just after a login without a stamp makes ${isRunning ? 'a twin' : 'no twin if its game was silent'}`,
+    async (t) => {
+      const { b, c, call, load, login, logout, mesh, saved, startGame, stock } = await network(t)
+      const game = await startGame(b)
+      const first = await saved(b, await login(b, { held: 64 }), 'insert')
+      await mesh.pass(3_000)
+      if (isRunning) await game.thaw()
+      game.freeze()
+      t.match(await call(c, { op: 'saves.open', scope }), { pending: true })
+      await mesh.pass(50)
+      await logout(b, first)
+      t.strictSame([(await login(c, await load(c, { held: 64 }))).held, await stock()], [held, 64])
+    },
+  )
+
 for (const silence of ['pause of the game', 'split', 'restart of the node'])
   t.test(`a second login without a stamp waits during a ${silence}, and then is a twin`, async (t) => {
     const { b, c, load, login, mesh, open, saved, startGame, stock } = await network(t)

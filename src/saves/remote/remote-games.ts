@@ -67,7 +67,7 @@ export class RemoteGames {
   /** By scope, for this run of the node. At most `MAX_SCOPES`. */
   private readonly sessionClients = new Map<string, SessionClient>()
   /** Since when a login waits to hear from the game of a session, by its checkpoint. At most `MAX_RECALLS`. */
-  private readonly askedMs = new Map<string, number>()
+  private readonly questions = new Map<string, { readonly askedMs: number; readonly wasRunning: boolean }>()
   private readonly startedMs: number
   private hasInheritedSessions: boolean | undefined
   private hasEngineSessions = false
@@ -164,19 +164,25 @@ export class RemoteGames {
    * Whether the game of a session has been heard from since an earlier call, which shows that it was playing then. The answer is
    * undefined if the session is over. After a restart of this node, its game gets some time to list it.
    */
-  isHeardSinceAsked({ scope, text }: MarkFacts): boolean | undefined {
+  isHeardSinceAsked(checkpoint: MarkFacts): boolean | undefined {
+    const { scope, text } = checkpoint
     const nowMs = this.nowMs()
     const known = this.sessionClients.get(scope)
     const game = known?.mark.checkpoint.text === text ? known : undefined
     const mayBeListed =
       this.parts.log.remoteMark(scope)?.text === text && nowMs - this.startedMs < REPORT_KEPT_MS
+    const earlier = this.questions.get(text)
+    // A running game confirms a logout at once, whereas a late confirmation may follow a reset.
+    if (earlier?.wasRunning && nowMs - earlier.askedMs < SILENT_MS && this.parts.log.isClosed(checkpoint))
+      return true
     if (game ? !this.isPlayed(scope) : !mayBeListed) return undefined
-    const earlierMs = this.askedMs.get(text) ?? nowMs
+    const earlierMs = earlier?.askedMs ?? nowMs
     // An old question may be that of another login. Only a game that does not poll needs longer to be heard.
     const askedMs = game && this.attends(game) && nowMs - earlierMs > SILENT_MS ? nowMs : earlierMs
     const isHeard = game !== undefined && this.lastHeardMs(game) > askedMs
-    if (isHeard) this.askedMs.delete(text)
-    else remember(this.askedMs, text, askedMs, MAX_RECALLS)
+    const wasRunning = game !== undefined && nowMs - this.lastHeardMs(game) < SILENT_MS
+    if (isHeard) this.questions.delete(text)
+    else remember(this.questions, text, { askedMs, wasRunning }, MAX_RECALLS)
     return isHeard
   }
 
