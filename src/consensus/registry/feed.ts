@@ -257,6 +257,6 @@ function isSameLifetime(before: KeyValue, current: KeyValue): boolean {
 
 /** A transfer remains the same entity when its record moves to the other prefix. */
 function identityOf(key: string): string {
-  const records = [TRANSFERS, CONTAINER_TRANSFERS].find((each) => each.isHiddenFromOlder(key))
+  const records = [TRANSFERS, CONTAINER_TRANSFERS].find((each) => each.isKeyWithStock(key))
   return records ? records.prefixes[0] + lastSegment(key) : key
 }

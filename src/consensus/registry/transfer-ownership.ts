@@ -292,14 +292,14 @@ export class TransferOwnership {
     const live = [...new Set([...(this.ids.size > 0 ? liveServers() : []), serverId])].sort()
     const share = Math.ceil(this.ids.size / live.length)
     for (const [id, revision] of this.releasing) this.change(id, () => this.release(id, revision))
-    const free = this.giveUp(share, live)
+    const free = this.giveUp(share)
     let scanned = 0
     let read = 0
     let claiming = [...this.changing].filter((id) => !this.releasing.has(id)).length
     for (const id of this.unowned) {
       if (this.changing.size >= MAX_OWNERSHIP_CHANGES || ++scanned > MAX_SCANNED) break
       if (!hosts.knows(id) && ++read > MAX_READ) break
-      const able = this.ableToRun(id, live)
+      const able = hosts.of(id)
       if (able === undefined && free + claiming >= share) continue
       const position = (able ?? live).indexOf(serverId)
       if (position < 0) continue
@@ -312,12 +312,12 @@ export class TransferOwnership {
    * Releases the transfers that this server cannot run, and the unrestricted ones beyond its share. Returns how many
    * unrestricted transfers it keeps.
    */
-  private giveUp(share: number, live: readonly string[]): number {
-    const { serverId } = this.options
+  private giveUp(share: number): number {
+    const { hosts, serverId } = this.options
     const mine = [...this.mine].map(([id, { fencingToken }]) => ({
       id,
       fencingToken,
-      able: this.ableToRun(id, live),
+      able: hosts.of(id),
     }))
     let free = mine.filter(({ able }) => able === undefined).length
     for (const { able, fencingToken, id } of mine) {
@@ -330,15 +330,6 @@ export class TransferOwnership {
       this.change(id, () => this.release(id, revision))
     }
     return free
-  }
-
-  /**
-   * Returns the servers that may claim a transfer whatever their share, or undefined if shares apply. Older servers
-   * would leave their share of the transfers that are hidden from them unclaimed.
-   */
-  private ableToRun(id: string, live: readonly string[]): readonly string[] | undefined {
-    const { hosts, store } = this.options
-    return hosts.of(id) ?? (TRANSFERS.isHiddenFromOlder(TRANSFERS.keyIn(store, id)) ? live : undefined)
   }
 
   /** Starts `work` unless the transfer already has a change in flight or the overall limit is reached. */

@@ -16,9 +16,8 @@ export interface TransferWrite {
 /**
  * Where the transfers of one kind are stored.
  *
- * A server that predates stock levels would move the items that are to stay, and its next update would drop the
- * setting. A transfer that gets a stock level therefore moves for good to a second prefix, which such a server never
- * reads. A new format under the old key would not do, because one unreadable record fails that server's listings.
+ * Each format of a record has a prefix of its own. A transfer that gets a stock level moves for good to the second one,
+ * since stored data and the previous release have such transfers there.
  */
 export class TransferRecords {
   readonly prefixes: readonly [plain: string, withStock: string]
@@ -39,7 +38,7 @@ export class TransferRecords {
     return this.find(store, id)?.key ?? this.prefixes[0] + id
   }
 
-  isHiddenFromOlder(key: string): boolean {
+  isKeyWithStock(key: string): boolean {
     return key.startsWith(this.prefixes[1])
   }
 
@@ -58,7 +57,7 @@ export class TransferRecords {
   ): TransferWrite {
     const before = this.keyIn(store, id)
     const key = hasStock ? this.prefixes[1] + id : before
-    const value = encodeEntity(author, wire, this.isHiddenFromOlder(key) ? FORMAT_WITH_STOCK : undefined)
+    const value = encodeEntity(author, wire, this.isKeyWithStock(key) ? FORMAT_WITH_STOCK : undefined)
     return { key, value, operations: [put(key, value), ...(key === before ? [] : [remove(before)])] }
   }
 }

@@ -10,12 +10,12 @@ import { checkEntityId } from './entity.js'
 import { EntityCalls, withChanges } from './entity-calls.js'
 import type { EntityChange } from './feed.js'
 import type { ItemPattern } from './item-patterns.js'
-import { anchorKey, lastSegment, linksKey, ownerKey, transferAtKey, transfersAtPrefix } from './keys.js'
+import { anchorKey, lastSegment, linksKey, transferAtKey, transfersAtPrefix } from './keys.js'
 import type { Metadata } from './metadata.js'
 import { checkPageOptions, type Page, type PageOptions, readPage } from './pages.js'
 import { checkTransferContent, type Transfer, transferContentToWire, transferOf } from './transfer.js'
 import { TRANSFERS } from './transfer-records.js'
-import { NO_VALUE, put, remove, sameWire } from './values.js'
+import { NO_VALUE, put, sameWire } from './values.js'
 
 /** A transfer to create. */
 export interface NewTransfer {
@@ -119,15 +119,14 @@ export class Transfers {
       enabled: true,
       metadata: true,
     })
-    return this.#calls.change('update', id, options, (before, { author, key }) => {
+    return this.#calls.change('update', id, options, (before, { author }) => {
       const checked = checkTransferContent(withChanges(before, changes), this.#parts.itemNamespace)
       // Checking stored patterns again would give a namespace to those that were stored without one.
       const content = changes.items === undefined ? { ...checked, items: before.items } : checked
       const hasStock = content.leaveInStorage !== undefined
       const written = TRANSFERS.write(this.#parts.store, id, author, transferContentToWire(content), hasStock)
       return {
-        // The owner may be an older server, which loses sight of a record that moves.
-        operations: [...written.operations, ...(written.key === key ? [] : [remove(ownerKey(id))])],
+        operations: written.operations,
         result: (modRevision) => transferOf({ ...written, modRevision }),
       }
     })

@@ -92,6 +92,26 @@ t.test('transfers are shared out, taken over, and given back', async (t) => {
   t.same(shares(mesh.servers), [0, 10, 10], 'at once, without waiting for a lease to end')
 })
 
+t.test('a transfer keeps its owner at its first stock level, and still counts towards a share', async (t) => {
+  const mesh = new RegistryMesh()
+  const first = mesh.server('a')
+  const transfers = await createTransfers(mesh, 6)
+  await mesh.pass(2_000)
+  const tokens = () => transfers.map(({ id }) => first.ownership.owned().get(id)!.fencingToken)
+  const before = tokens()
+  await mesh.settle(Promise.all(transfers.map(({ id }) => first.transfers.update(id, { leaveInStorage: 5 }))))
+  await mesh.pass(2_000)
+  t.same(tokens(), before)
+  t.same(
+    [...first.ownership.owned().values()].map(({ transfer }) => transfer.leaveInStorage),
+    transfers.map(() => 5),
+  )
+
+  mesh.server('b')
+  await mesh.pass(5_000)
+  t.same(shares(mesh.servers), [3, 3])
+})
+
 t.test('changes and deletions reach the owner', async (t) => {
   const mesh = await withTransfers(1, ['a', 'b'])
   await mesh.pass(2_000)
