@@ -48,6 +48,8 @@ export interface Restored {
   readonly manifest: Manifest
   readonly dataDir: string
   readonly retired: readonly string[]
+  /** The servers that come back from their own backups. */
+  readonly kept: readonly string[]
   /** Whether the mesh has saves that it refuses until an operator accepts them. */
   readonly needsAcceptance: boolean
 }
@@ -121,7 +123,7 @@ export async function restoreBackup(
     interruption.release()
   }
   await removeMark(disk, dataDir)
-  return { manifest, dataDir, retired, needsAcceptance }
+  return { manifest, dataDir, retired, kept: options.keep ?? [], needsAcceptance }
 }
 
 /** No power cut may keep the mark's removal and lose an earlier change of the directory. */

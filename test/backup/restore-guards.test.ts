@@ -76,6 +76,41 @@ t.test('a rehearsal and a real restore each get their own next steps', async (t)
   })
 })
 
+t.test('only a server that is restored alone is advised to restore the whole mesh instead', async (t) => {
+  const mesh = new LoopbackMesh(t)
+  const live = inFolder(mesh)
+  const at = (name: string) => join(mesh.directory, name)
+  const nodes = await mesh.linked({ a: { raft: RAFT, found: true }, b: { raft: RAFT } })
+  await nodes.b.anchors.create(PLACE, { timeoutMs: 60_000 })
+  for (const [name, node] of Object.entries(nodes)) {
+    await serveAdmin(node)
+    const create = ['backup', 'create', at(`backup-${name}`), '-d', at(name), '--saves', live.flag]
+    const inventory = plainInventory({ [GEM]: 64 })
+    await node.saves.open({ player: name }, { ...live.stores.of(name), ...inventory })
+    t.match(await silo([...create, ...HOLD]), { exitCode: 0 })
+  }
+  await Promise.all([nodes.a.stop(), nodes.b.stop()])
+  const restore = (...words: string[]) => silo(['backup', 'restore', '--yes', ...words])
+
+  t.match(await restore(at('backup-b'), '-d', at('alone')), {
+    exitCode: 0,
+    stderr: /Next:\n {2}this has restored one server and no saves; .* you restore none with --whole-mesh/,
+  })
+  let advice = ''
+  for (const name of ['a', 'b']) {
+    const words = [at('backup-a'), at('backup-b'), '--whole-mesh', '--server', name, '-d', at(`new-${name}`)]
+    const { exitCode, stderr } = await restore(...words)
+    t.equal(exitCode, 0)
+    advice += stderr
+  }
+  t.match(
+    advice,
+    /start [ab] on the directory that is restored from its own backup\n {2}start the other servers/,
+  )
+  t.match(advice, /silo-mesh reclaim/)
+  t.notMatch(advice, /this has restored one server/)
+})
+
 t.test('a mesh that has never founded its Raft group is rehearsed and restored', async (t) => {
   const mesh = new LoopbackMesh(t)
   const live = inFolder(mesh)

@@ -7,7 +7,7 @@ import { CONFIG_NAME } from '../../data-directory/config-file.js'
 import { plain } from '../../terminal/visible.js'
 
 const ONLY_ONE_SERVER =
-  'this has restored one server and no saves; if all servers are lost, empty the directory and restore with --whole-mesh and --saves instead'
+  'this has restored one server and no saves; if all servers are lost and you restore none with --whole-mesh, empty the directory and restore with --whole-mesh and --saves instead'
 const END_FORMER_MESH =
   'stop all former servers and the supervisors that would restart them, and empty their data directories, but none that you have restored'
 const ONLY_FOR_REHEARSAL =
@@ -15,8 +15,8 @@ const ONLY_FOR_REHEARSAL =
 
 /** What is left to do after a restore, in order. `backup` is given if its saves go with this restore. */
 export function nextSteps(
-  { dataDir, manifest, needsAcceptance }: Restored,
-  { rehearsal, saves: targets }: RestoreOptions,
+  { dataDir, kept, manifest, needsAcceptance }: Restored,
+  { rehearsal, saves: targets, wholeMesh }: RestoreOptions,
   hasGroup: boolean,
   backup?: string,
 ): string[] {
@@ -30,9 +30,10 @@ export function nextSteps(
     : `start the ${game} as the server ${plain(manifest.server_id)}, with the data directory ${shellWord(dataDir)}`
   if (!hasGroup)
     return [
+      // With `wholeMesh` another backup recovers the group, and a further such restore would make a second mesh.
+      ...(manifest.saves && !wholeMesh ? [ONLY_ONE_SERVER] : []),
       up,
       run('reclaim', 'once it is linked, if the original directory is gone for good'),
-      ...(manifest.saves ? [ONLY_ONE_SERVER] : []),
     ]
   const { saves } = manifest
   const hasSaves = saves !== undefined && backup !== undefined
@@ -57,6 +58,7 @@ export function nextSteps(
     ...(hasSaves ? ['point every game at the restored saves'] : []),
     up,
     ...accept,
+    ...kept.map((name) => `start ${plain(name)} on the directory that is restored from its own backup`),
     hasConfig
       ? run('invite', 'a token for each server that joins again, with an empty directory')
       : 'start the other servers as before, with empty directories; only one that joins with a token needs a new one from `silo-mesh invite`',
