@@ -59,7 +59,7 @@ export function pickUp(server: GameServer, user: User, chunk: Chunk, item: strin
 export async function keepLoaded(world: World, id: string, signal: AbortSignal) {
   const { chunks, server } = world
   const onEnded = async (reason: Error) => {
-    chunks.delete(id) // This locks its containers. Close their windows too.
+    chunks.delete(id) // Nobody can use its containers now. Close their windows too.
     const mayReload = reason instanceof SaveGroupEndedError || reason instanceof SaveStateRefusedError
     while (mayReload && !chunks.has(id) && !signal.aborted)
       await keepLoaded(world, id, signal).catch((error) => {

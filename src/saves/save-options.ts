@@ -202,7 +202,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   /**
    * Saves at this interval, in milliseconds, and skips the write while nothing has changed. A player's session also saves at once
    * after it inserts items that its stored save lacks. The default is 5,000 for a player and 30,000 for a chunk. An explicit
-   * undefined leaves the saving to the game.
+   * undefined leaves the saving to the game, except that a session with take-over saves after every move.
    */
   readonly autosaveMs?: number | undefined
   /**
@@ -246,7 +246,7 @@ export interface SessionOptions<State> extends SaveStore<State> {
   readonly onSaveFailed?: ((failure: SaveFailure) => unknown) | undefined
   /**
    * Refuses moves with SaveOverdueError, which names the cause, while an earlier move has been unsaved for so many
-   * milliseconds. The session saves after half that time at the latest. Without `takeOverAfterMs`, the default is no limit.
+   * milliseconds. The default is `takeOverAfterMs`, or no limit without take-over. The session saves after half that time at the latest.
    */
   readonly maxUnsavedMs?: number | undefined
   /**

@@ -237,7 +237,7 @@ export function replyFromTuple(tuple: WireTuple): { id: number; reply: Reply } |
   return reply && { id: expectUint(tuple[1], 'reply.id'), reply }
 }
 
-/** The group 'player' is sent as 'by' with a flag. Earlier versions refuse a further group, and know only the actor. */
+/** The group 'player' has no code of its own on the wire, and is sent as 'by' with a flag. */
 function writeSearch({ groupBy, ...search }: LedgerSearch): WireValue[] {
   const elements = SEARCH.write({
     ...search,

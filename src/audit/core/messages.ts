@@ -145,7 +145,7 @@ const VERDICT = sequence<OwnVerdict>({
   overdrawnCount: field.uint('audit_answer.overdrawn'),
   overdrawn: findings(OVERDRAWN_ITEM),
   altered: field.fitted(findings(ALTERED_PLACE), (places) => places.slice(0, MAX_ITEMS_NAMED)),
-  // Earlier releases send no forgeries, and null also stands for none.
+  // A missing field and null both mean that there are no forgeries.
   forgeries: { ...FORGERIES, read: (element) => FORGERIES.read(element ?? []) },
 })
 

@@ -574,7 +574,7 @@ export class BackendReadOnlyError extends BackendRefusedError {
 }
 
 /**
- * The backend has lost strong keys, or was replaced by another store. Strong operations wait until the servers have
+ * The backend has lost strong keys, or was replaced by another backend. Strong operations wait until the servers have
  * restored the keys that they know. The call has changed nothing.
  */
 export class StoreWentBackError extends NoQuorumError {
@@ -1008,7 +1008,10 @@ export class SaveOwnerUnavailableError extends SiloMeshError {
   }
 }
 
-/** The save was not closed cleanly, and the server that wrote it has left the mesh for good. It can only be accepted as it is. */
+/**
+ * The save was left open on a server that has since been retired, and the mesh has no record of its unsaved moves. It can only be
+ * accepted as it is.
+ */
 export class SaveOwnerRetiredError extends SiloMeshError {
   readonly code = 'SAVE_OWNER_RETIRED'
   readonly retryable = false
@@ -1053,19 +1056,19 @@ export class SaveUnverifiableError extends SiloMeshError {
   }
 }
 
-/** A saved file is truncated or fails its checksum. The cluster's copy replaces it, if there is one. */
+/** A saved file is truncated or fails its checksum. The mesh's copy replaces it, if there is one. */
 export class DamagedStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_DAMAGED'
   readonly retryable = false
 }
 
-/** A saved file belongs to another state or another cluster. It was not read. */
+/** A saved file belongs to another state or another mesh. It was not read. */
 export class ForeignStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_FOREIGN'
   readonly retryable = false
 }
 
-/** A saved file is older than the copy in the cluster, which replaces it. */
+/** A saved file is older than the copy in the mesh, which replaces it. */
 export class OutdatedStateError extends SiloMeshError {
   readonly code = 'SAVED_STATE_OUTDATED'
   readonly retryable = false

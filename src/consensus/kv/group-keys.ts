@@ -3,7 +3,7 @@
  *
  *     group/members      most members that the group has had (see `MemberCount`), as decimal text
  *     group/ended        id of the group that goes on instead; from then on this one executes nothing
- *     group/home         the home of these keys, after the first move: see structure/home/core/home.ts
+ *     group/home         the home of these keys, after the first move: see consensus/home/core/home.ts
  *     group/moved        the next home and its mover; from then on this one executes nothing
  *     group/restored     the replicas that recovered this group when all servers were lost, a line each, newest first
  *     group/restore-terms   whom the mesh admits since the last of those: see mesh/link/restores.ts

@@ -62,7 +62,7 @@ export class LedgerView {
    * A line is written once its operation is durable. A gap entry stands for lines that could not be written or were
    * lost in a crash. A transfer's first move of an item gets its own lines; later moves are summed into one line per
    * side each minute, or less often under load. With `batchContainers`, the moves of an attached container appear only
-   * once its world is saved, so they may follow lines with later times.
+   * once its chunk is saved, so they may follow lines with later times.
    * @throws ConfigError if this node keeps no ledger (option `ledger`); InvalidArgumentError; DiskError from the
    * iteration
    */

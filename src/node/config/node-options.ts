@@ -315,7 +315,7 @@ export const NODE_OPTIONS = {
     inFile: true,
     flag: '--backend <url>',
     meaning:
-      'a store that servers share, instead of links or together with them; without it, links carry everything',
+      'a Redis, SQL database or NATS through which servers replicate, instead of links or together with them; without it, links carry everything',
   },
   secondBackend: {
     fields: BACKEND_OPTIONS,
@@ -353,7 +353,7 @@ export const NODE_OPTIONS = {
     schema: v.picklist(['sync', 'group', 'memory']),
     inFile: 'this file does not take "memory"',
     meaning:
-      '"group", the default with a data directory: writes are journalled within milliseconds; "sync": a withdrawal that is awaited also waits for the journal; "memory": no disk',
+      '"group", the default with a data directory: writes are journalled within milliseconds; "sync": awaited withdrawals in a session or under a checkpoint also wait for the journal, as all other awaited ones do; "memory": no disk',
   },
   syncIntervalMs: {
     schema: milliseconds(50),

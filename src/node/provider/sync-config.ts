@@ -72,13 +72,13 @@ const IDENTITY = {
 
 /** All options of `createSyncProvider()`. */
 export const SYNC_OPTIONS = {
-  clusterId: { schema: v.string(), required: true, meaning: 'name of the cluster' },
+  clusterId: { schema: v.string(), required: true, meaning: 'name of the mesh' },
   localServer: { fields: IDENTITY, required: true, meaning: 'who this server is' },
   backendType: {
     schema: v.custom<SyncBackendType>((value) => typeof value === 'string', 'must be the name of a backend'),
     required: true,
     meaning:
-      'what carries the data: MEMORY (servers of this process), MESH (links between servers), or a store: REDIS, DATABASE',
+      'what carries the data: MEMORY (servers of this process), MESH (links between servers), or a backend: REDIS, DATABASE',
   },
   defaultConsistency: {
     schema: v.picklist(CONSISTENCY_LEVELS),

@@ -46,7 +46,6 @@ export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[
 export const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] } as const
 
 export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): Uint8Array {
-  // Earlier versions skip the holder, and answer as to any fence.
   const recall = holder ? [holder.client, holder.instance] : []
   return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset, ...recall])
 }
@@ -101,7 +100,6 @@ export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const hasMore = expectBoolean(fields[6], 'save_answer.has_more')
   if (hasMore && corrections.length === 0)
     throw new FrameError('save_answer: an empty page cannot have a successor')
-  // Earlier versions send no positions.
   const awaited = expectArray(fields[7] ?? [], MAX_FREEING_WRITES, 'save_answer.awaited').map(
     positionFromWire,
   )

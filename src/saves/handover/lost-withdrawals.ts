@@ -1,6 +1,6 @@
 /**
  * The provisional withdrawals of a save whose server has lost its undo log. Their outcomes may come after the loss, and then only the
- * server that has taken them over can acknowledge a compensation. It writes the tally that the lost server would have written.
+ * server that has inherited them can acknowledge a compensation. It writes the tally that the lost server would have written.
  */
 
 import { FrameError } from '../../base/model/errors.js'

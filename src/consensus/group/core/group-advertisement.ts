@@ -68,7 +68,7 @@ export function advertisementFromValue(value: WireValue | undefined): GroupAdver
     isLed: expectBoolean(fields[2], 'heartbeat.is_led'),
     isFounding: expectBoolean(fields[3], 'heartbeat.is_founding'),
     ended: endedFromValue(fields[4]),
-    // Earlier versions do not send these fields.
+    // The remaining fields are optional.
     renamesAt: fields[5] === undefined ? 0 : expectUint(fields[5], 'heartbeat.renames_at'),
     retirementsAt: fields[6] === undefined ? 0 : expectUint(fields[6], 'heartbeat.retirements_at'),
     ...(fields[7] !== undefined && {

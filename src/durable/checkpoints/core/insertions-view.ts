@@ -40,7 +40,7 @@ export interface InsertionsView {
   of(place: InsertionPlace): ItemInsertions | undefined
 }
 
-/** An unsaved insertion that stays locked, because its save has no session and cannot be loaded. */
+/** An unsaved insertion that stays withheld, because its save has no session and cannot be loaded. */
 export interface LockedInsertion {
   readonly scope: string
   readonly cause: string

@@ -48,7 +48,7 @@ export interface Appetite {
 export interface BorrowAnswer extends ItemPlace {
   readonly purpose: BorrowAsk['purpose']
   readonly total: Quantity
-  /** The target of the request being answered. Older versions omit it. */
+  /** The target of the request being answered. */
   readonly target?: Quantity
   /** What the donor has withheld from a claim that it could not meet. */
   readonly unsaved?: Unsaved

@@ -171,9 +171,9 @@ final class PlayerItems implements StoredInventory {
         return IntStream.range(0, FIRST_WAITING + waiting.size()).filter(place -> place != CRAFT_RESULT && !get(place).isAir());
     }
 
-    /** Where a save has the waiting stacks. The vault of 0.4.0 refuses places from {@link #FIRST_WAITING} on, so they are last. */
+    /** Where a save has the waiting stacks. Empty slots come first, and then the places from {@link #FIRST_WAITING} on. */
     private IntStream freePlaces() {
-        // The cursor is no such place, because the vault of 0.4.0 leaves a stack there, and closing a window destroys it.
+        // The cursor is no such place, because closing a window destroys a stack there.
         IntStream aside = IntStream.rangeClosed(CRAFT_SLOT_1, CRAFT_SLOT_4);
         IntStream empty = IntStream.concat(IntStream.range(0, inventory.getInnerSize()), aside).filter(place -> get(place).isAir());
         return IntStream.concat(empty, IntStream.range(FIRST_WAITING, FIRST_WAITING + waiting.size()));
