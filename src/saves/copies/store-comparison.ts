@@ -262,7 +262,8 @@ export class StoreComparison {
     const { environment, logger } = this.parts
     if (comparison.kind === 'unchecked') {
       const failure = `${this.parts.serverId} could not check whether ${label.place} is a copy, because ${comparison.reason}`
-      if (!this.failures.has(kind)) logger.warn({}, `${failure}. This server keeps trying`)
+      if (!this.failures.has(kind))
+        logger.warn({}, `${failure}. This server keeps trying, and you need not act if a peer is merely away`)
       this.failures.set(kind, failure)
       return
     }

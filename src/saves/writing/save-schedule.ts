@@ -235,7 +235,7 @@ export class SaveSchedule {
 
   private problem(): string {
     if (this.failure) return `saving fails with ${String(this.failure.cause)}`
-    return this.session.markWait.problem ?? 'the store has not answered'
+    return this.session.markWait.problem ?? 'the store has not answered, or this process was paused'
   }
 
   private cancelReport(): void {
