@@ -22,6 +22,7 @@ const RELEASES = {
   '0.8.0': '0d578d10',
   '0.9.0': '8b4bd4ed',
   '0.10.0': 'b6e36211',
+  '1.0.0': '6dd4ae05',
 } as const
 
 type Version = keyof typeof RELEASES
