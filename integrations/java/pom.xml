@@ -7,7 +7,7 @@
   <groupId>silomesh</groupId>
   <artifactId>silo-mesh-client</artifactId>
   <!-- The package's version with its major number raised by one, since 0.3.0 and 0.4.0 were released as 1.0.0. -->
-  <version>2.0.0</version>
+  <version>2.1.0</version>
   <name>silo-mesh client</name>
   <description>A client of the silo-mesh game API that needs only the JDK.</description>
 

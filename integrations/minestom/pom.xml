@@ -19,7 +19,7 @@
     <dependency>
       <groupId>silomesh</groupId>
       <artifactId>silo-mesh-client</artifactId>
-      <version>2.0.0</version>
+      <version>2.1.0</version>
       <classifier>${node.platform}</classifier>
     </dependency>
     <dependency>

@@ -28,7 +28,7 @@ const RELEASES = {
 type Version = keyof typeof RELEASES
 export const VERSIONS = Object.keys(RELEASES) as readonly Version[]
 /** The only release that shares a mesh with today's build. */
-export const LATEST = '0.10.0' satisfies Version & typeof OLDEST_PEER_VERSION
+export const LATEST = '1.0.0' satisfies Version & typeof OLDEST_PEER_VERSION
 
 /** A built package. An earlier release is typed as today's, so a test must use only what that release has. */
 export interface Build {

@@ -9,8 +9,8 @@ import {
   type Hello,
   type HelloMessage,
   haveCommonVersion,
+  isOfOlderRelease,
   type JoinMessage,
-  LARGE_ENVELOPES_FEATURE,
   type Refusal,
 } from './hello.js'
 import { type HandshakeBinding, helloProof, proofMatches, type Role } from './proof.js'
@@ -123,7 +123,7 @@ export class HelloExchange {
         )
       }
       this.remote = hello
-      if (!hello.features.includes(LARGE_ENVELOPES_FEATURE))
+      if (isOfOlderRelease(hello))
         return this.refuse(
           'unsupported-version',
           `${hello.serverId} runs a release before ${OLDEST_PEER_VERSION}, which cannot share a mesh with ${VERSION}; upgrade or stop it`,

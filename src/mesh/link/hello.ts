@@ -10,6 +10,7 @@ import {
 import { decodeTuple } from '../../base/codec/safe-cbor.js'
 import { FrameError, type RefusalReason } from '../../base/model/errors.js'
 import { MAX_SERVER_ID_LENGTH, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { VERSION } from '../../version.js'
 import { type JoinRequest, joinRequestFromTuple, KIND_JOIN } from '../trust/core/join-messages.js'
 import { generationsFromWire, generationsToWire, type OfGeneration } from '../trust/core/secrets.js'
 import { PROOF_BYTES } from './proof.js'
@@ -50,11 +51,10 @@ export interface JoinMessage {
 
 /** The protocol version that this program speaks. */
 export const PROTOCOL_VERSION = 6
-/**
- * The feature of a server that handles a routed envelope above `MAX_MESSAGE_BYTES`. Releases before `OLDEST_PEER_VERSION` speak
- * the same protocol version, so its absence is what gives them away.
- */
+/** The feature of a server that handles a routed envelope above `MAX_MESSAGE_BYTES`. Version 1.0.0 refuses a hello without it. */
 export const LARGE_ENVELOPES_FEATURE = 'large-envelopes'
+/** Names this release, so that a later one can tell whether they may share a mesh. Version 1.0.0 sends none. */
+export const RELEASE_FEATURE = `release:${VERSION}`
 
 const MAX_HELLO_MESSAGE_BYTES = 4096
 const MAX_FEATURES = 32
@@ -120,6 +120,11 @@ export function haveCommonVersion(
   theirs: { minVersion: number; maxVersion: number },
 ): boolean {
   return mine.minVersion <= theirs.maxVersion && theirs.minVersion <= mine.maxVersion
+}
+
+/** The releases before `OLDEST_PEER_VERSION` have its features and its protocol version, but only they also offer earlier versions. */
+export function isOfOlderRelease(hello: Hello): boolean {
+  return hello.minVersion < PROTOCOL_VERSION
 }
 
 /** Fields beyond the known ones come from a newer version and are ignored. @throws FrameError */

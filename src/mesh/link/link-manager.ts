@@ -29,6 +29,7 @@ import {
   INSTANCE_ID_BYTES,
   LARGE_ENVELOPES_FEATURE,
   PROTOCOL_VERSION,
+  RELEASE_FEATURE,
   type Refusal,
 } from './hello.js'
 import { FROM_BEFORE_RESTORE, Lineage } from './lineage.js'
@@ -94,6 +95,7 @@ export class LinkManager {
       ...(options.compression === false ? [] : [DEFLATE_FEATURE]),
       ...(processName === undefined ? [] : [processFeature(processName)]),
       LARGE_ENVELOPES_FEATURE,
+      RELEASE_FEATURE,
       ...(options.features ?? []),
     ]
     requireValidHello(this.hello(replicaId(options.serverId, '0')))

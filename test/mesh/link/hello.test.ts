@@ -21,8 +21,8 @@ const binding: HandshakeBinding = {
 
 function hello(serverId: string, changes: Partial<Hello> = {}): Hello {
   return {
-    minVersion: 1,
-    maxVersion: 1,
+    minVersion: 6,
+    maxVersion: 6,
     clusterId: 'skyblock',
     serverId,
     replicaId: `${serverId}@01`,
@@ -70,8 +70,8 @@ function converse(initiator: Side, acceptor: Side): { from: string; message: Uin
 }
 
 t.test('two servers of one mesh get to know each other', async (t) => {
-  const initiator = side('initiator', hello('a', { minVersion: 1, maxVersion: 3 }))
-  const acceptor = side('acceptor', hello('b', { minVersion: 2, maxVersion: 5, listenAddress: '' }))
+  const initiator = side('initiator', hello('a', { minVersion: 6, maxVersion: 8 }))
+  const acceptor = side('acceptor', hello('b', { minVersion: 7, maxVersion: 9, listenAddress: '' }))
   const wire = converse(initiator, acceptor)
   t.same(
     wire.map(({ from, message }) => [from, decodeHelloMessage(message).kind]),
@@ -159,14 +159,14 @@ t.test('every refusal has one reason, and both sides have it', async (t) => {
 
 t.test('a release before the previous one is refused by name, whichever side dials', async (t) => {
   for (const role of ['initiator', 'acceptor'] as const) {
-    const old = side(role, hello('old', { features: ['deflate', 'buckets'] }))
+    const old = side(role, hello('old', { minVersion: 4 }))
     const current = side(role === 'initiator' ? 'acceptor' : 'initiator', hello('new'))
     if (role === 'initiator') converse(old, current)
     else converse(current, old)
     const refusal = {
       do: 'refused',
       reason: 'unsupported-version',
-      detail: /^old runs a release before 0\.10\.0/,
+      detail: /^old runs a release before 1\.0\.0/,
     }
     t.match(current.outcome, [{ ...refusal, by: 'local', serverId: 'old' }])
     t.match(old.outcome, [{ ...refusal, by: 'remote', serverId: 'new' }])

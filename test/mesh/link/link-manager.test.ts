@@ -16,6 +16,7 @@ import {
 } from '../../../src/mesh/link/link-manager-options.js'
 import { createRealCompressor } from '../../../src/platform/real-compressor.js'
 import { createRealNetwork } from '../../../src/platform/websocket/real-network.js'
+import { VERSION } from '../../../src/version.js'
 import { virtualSigner } from '../../../src/virtual/signer.js'
 import { until } from '../../until.js'
 import { FakeWorld, fakeKeyPair } from './fake-environment.js'
@@ -106,7 +107,7 @@ t.test('two servers link once, whichever dials, and know each other', async (t) 
     instanceId: b.manager.instanceId,
     listenAddress: address(b),
   })
-  t.same([...b.links.get('a')!.remote.features], ['deflate', 'large-envelopes', 'mine'])
+  t.same([...b.links.get('a')!.remote.features], ['deflate', 'large-envelopes', `release:${VERSION}`, 'mine'])
   t.notOk(a.links.get('b')!.initiator)
   a.links.get('b')!.sendControl(encodeMessage([8, 'from a']))
   b.links.get('a')!.sendBulk(encodeMessage([8, 'from b']))
