@@ -104,6 +104,10 @@ export interface SaveParts extends CheckpointParts {
   readonly hasOtherCopy: () => boolean
   /** Whether this server holds all that any other does of the writes of a lost server, or of its own predecessor. */
   readonly holdsLastWrites: (partition: Partition, server: string) => boolean
+  /** The servers whose reports `holdsLastWrites` waits for. */
+  readonly awaitedForLastWrites: (partition: Partition, server: string) => readonly string[]
+  /** Whether the server seems to be running. */
+  readonly isHeard: (server: string) => boolean
   readonly hostedPartitions: () => readonly Partition[]
   /** The other hosts of a world's partition that have to be asked for its tallies. */
   readonly hostsWithTallies: (partition: string) => readonly string[]

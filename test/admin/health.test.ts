@@ -264,6 +264,16 @@ t.test('items out of reach come with the remedy for the member that a reclaim wa
   t.notMatch(remedyOf({ locked: new Map([['a', 5n]]) }), /Start b/)
 })
 
+t.test('a recovery that locks no item still names the absent server that it waits for', async (t) => {
+  const found = (status: object) => judge(facts({ b: offDuty, status })).findings
+  const retiring = (...waitsFor: string[]) => [{ serverId: 'd', phase: 'fenced', waitsFor }]
+  t.match(found({ retiring: retiring('b', 'c') }), [
+    { check: 'retirements', message: /^the retirement of d waits for b$/, remedy: /^Start b\./ },
+  ])
+  t.match(found({ formersWaitFor: ['b'] }), [{ message: /^the recovery of what a wrote.* waits for b$/ }])
+  t.strictSame(found({ retiring: retiring('c') }), [])
+})
+
 t.test('advice calls an absence a stop only if it knows that, and a retired server gives none', async (t) => {
   const messagesOf = (given: Record<string, unknown>) =>
     advise(facts({ raft: undefined, ...given })).map(({ message }) => message)

@@ -100,6 +100,10 @@ async function retire(
       `${server_id} is retired, and ${others === '' ? 'is about to be reclaimed' : what}\n`,
     )
   }
+  if (done.retiring.some(({ phase, waits_for }) => phase === 'fenced' && waits_for.length > 0))
+    context.stderr.write(
+      'The items and saves of a retired server stay out of reach until those that it waits for have reported. Start any of them that is off, or retire it too if it is gone for good.\n',
+    )
   // A retirement that is over is no longer listed.
   for (const server of servers)
     if (!done.retiring.some(({ server_id }) => server_id === server))

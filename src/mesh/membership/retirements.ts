@@ -173,11 +173,18 @@ export class Retirements implements Succession {
     })
   }
 
-  /** New servers put their reports off while a member is absent, so they are not what the retirement waits for. */
+  /**
+   * New servers put their reports off while a member is absent, so they are not what the retirement waits for. Nor is a stopped
+   * member with a standing report, until the reports of the running ones have turned out not to cover it.
+   */
   private awaited(server: string, mesh: SeenMesh): string[] {
     const missing = this.known.missing(server, mesh)
     const absent = missing.filter((member) => !isAlive(member, mesh))
-    return absent.length > 0 ? absent : missing
+    const running = missing.filter((member) => isAlive(member, mesh))
+    const unexcused = absent.filter((member) => !mesh.members.get(member)?.standing)
+    if (unexcused.length > 0) return unexcused
+    const isLatecomer = (member: string) => this.known.isLatecomer(server, member)
+    return absent.length > 0 && running.every(isLatecomer) ? absent : running
   }
 
   /**

@@ -11,13 +11,23 @@ const ANSWERS_SINCE_VERSION = '1.0.0'
 /** What the handover of a save needs of the mesh when the save's server has lost its undo log. */
 export function tallyParts(
   core: NodeCore,
-): Pick<SaveParts, 'hasOtherCopy' | 'holdsLastWrites' | 'hostedPartitions' | 'hostsWithTallies'> {
+): Pick<
+  SaveParts,
+  | 'awaitedForLastWrites'
+  | 'hasOtherCopy'
+  | 'holdsLastWrites'
+  | 'hostedPartitions'
+  | 'hostsWithTallies'
+  | 'isHeard'
+> {
   const { config, directory, view } = core
   const canAnswer = (host: string) =>
     !isOlderVersion(directory.get(host)?.version ?? ANSWERS_SINCE_VERSION, ANSWERS_SINCE_VERSION)
   return {
     hasOtherCopy: () => core.durableState.hasOtherCopy,
     holdsLastWrites: (partition, server) => holdsLastWrites(core, partition, server),
+    awaitedForLastWrites: (partition, server) => awaitedForLastWrites(core, partition, server),
+    isHeard: (server) => server === config.serverId || view.isHeard(server),
     hostedPartitions: () => [...core.partitions()].filter(({ takes }) => takes === 'everything'),
     hostsWithTallies(partition) {
       const hosts = view.knownServers(partition).filter((host) => host !== config.serverId && canAnswer(host))
@@ -41,4 +51,10 @@ function holdsLastWrites(core: NodeCore, partition: Partition, server: string): 
   if (entry === undefined || entry.phase === 'over') return true
   const rows = entry.portions.flatMap((portion) => (portion.partition === partition.name ? portion.rows : []))
   return entry.phase === 'taken' && hasAll(partition, rows, (replica) => partition.known(replica))
+}
+
+function awaitedForLastWrites(core: NodeCore, partition: Partition, server: string): readonly string[] {
+  const retiring = core.retirements.status().find(({ serverId }) => serverId === server)
+  if (retiring?.phase === 'fenced') return retiring.waitsFor
+  return server === core.config.serverId ? core.view.formerWrites.missing(partition) : []
 }

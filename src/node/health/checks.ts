@@ -70,6 +70,25 @@ function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): stri
   return [...new Set(remedies)]
 }
 
+/** Saves wait for a recovery even if no item does. Where items do, the check `rights` names the absent servers. */
+function* heldUpRecoveries(facts: HealthFacts): Iterable<Problem> {
+  const { locked, servers, status } = facts
+  const recoveries = [
+    ...status.retiring.map((each) => ({ ...each, what: `the retirement of ${each.serverId}` })),
+    {
+      serverId: status.serverId,
+      waitsFor: status.formersWaitFor,
+      what: `the recovery of what ${status.serverId} wrote before a restore or a lost disk`,
+    },
+  ]
+  for (const { serverId, waitsFor, what } of recoveries) {
+    const absent = servers.filter((server) => isAway(server) && waitsFor.includes(server.serverId))
+    if (absent.length === 0 || locked.has(serverId)) continue
+    const remedy = howToGetReports(facts, absent).join(' ')
+    yield about(`held up ${serverId}`, warning(`${what} waits for ${names(absent)}`, remedy))
+  }
+}
+
 /** The absent voters and the absent writers, each with the size of their group if it lacks a majority without them. */
 function lostMajorities({ raft, servers }: HealthFacts) {
   const lost = (group: readonly { serverId: string }[]) => {
@@ -244,7 +263,8 @@ export const CHECKS = {
     }
   },
 
-  *retirements({ notDisposed, orphanedWorlds = [], status, unfinishedJournals = [], worldFiles = [] }) {
+  *retirements(facts) {
+    const { notDisposed, orphanedWorlds = [], status, unfinishedJournals = [], worldFiles = [] } = facts
     for (const { kind, path } of worldFiles)
       yield warning(`${WORLD_FILES[kind].finding} in ${path}`, WORLD_FILES[kind].remedy)
     for (const { message, remedy } of unfinishedJournals) yield warning(message, remedy)
@@ -264,6 +284,7 @@ export const CHECKS = {
         'This server tries again every few seconds. If that names no remedy, check that a majority of the voters can be reached.'
       yield about(`retiring ${serverId}`, warning(`in the retirement of ${serverId}, ${problem}`, remedy))
     }
+    yield* heldUpRecoveries(facts)
   },
 
   *replication({ awaitsMajority, status }) {

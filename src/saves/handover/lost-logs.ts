@@ -7,6 +7,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
+import { firstFew } from '../../base/util/first-few.js'
 import { remember } from '../../base/util/remember.js'
 import { predatesRestore } from '../../durable/checkpoints/mark.js'
 import {
@@ -28,7 +29,8 @@ import { finishLostWithdrawals, OF_HEIRS } from './lost-withdrawals.js'
 
 /** The most marks whose tallies in other worlds are remembered. */
 const MAX_REMEMBERED = 16_384
-const INCOMPLETE = busy('it has lost its data, and not every server has said which of its writes it holds')
+/** More names would push the remedy out of an answer to another server. */
+const MAX_NAMED = 3
 const ORIGINAL_MAY_RUN = busy(
   'another copy of its data directory may still run, such as the original of a backup. If that one is gone for good, run `silo-mesh reclaim` on this one',
 )
@@ -70,7 +72,7 @@ export class LostLogs {
   answer({ mark, offset, step }: HandoverRequest, asker = this.parts.serverId): HandoverAnswer | undefined {
     const { holdsLastWrites, latestRestore, partition } = this.parts
     const shared = partition(SHARED_PARTITION)!
-    if (!holdsLastWrites(shared, mark.owner)) return INCOMPLETE
+    if (!holdsLastWrites(shared, mark.owner)) return this.incomplete(shared, mark)
     const own = namespaceOf(shared.ownReplica.replica)
     const headers = [...headersIn(shared)].filter(
       ({ namespace, server }) => server === mark.owner && namespace !== own,
@@ -81,7 +83,8 @@ export class LostLogs {
 
     const worlds = [...new Set(headers.flatMap((header) => header.worlds))].map(partitionOfWorld)
     const hosted = this.parts.hostedPartitions().filter(({ name }) => worlds.includes(name))
-    if (!hosted.every((each) => holdsLastWrites(each, mark.owner))) return INCOMPLETE
+    const lacking = hosted.find((each) => !holdsLastWrites(each, mark.owner))
+    if (lacking) return this.incomplete(lacking, mark)
     const others = worlds.filter((name) => !hosted.some((each) => each.name === name))
     // What follows frees ids and acknowledges compensations, which has to wait until the save is known to be the last.
     if (step !== 'reconcile') return DONE
@@ -91,7 +94,10 @@ export class LostLogs {
         `it has lost its data, and ${holders[0]} has yet to settle a provisional withdrawal of the save`,
       )
     const elsewhere = others.length === 0 ? [] : this.fetch(mark, others)
-    if (!elsewhere) return busy('it has lost its data, and not every host of its worlds has answered yet')
+    if (!elsewhere) {
+      const hosts = new Set(others.flatMap((name) => this.parts.hostsWithTallies(name)))
+      return this.waitingFor([...hosts], 'not every host of its worlds has answered yet')
+    }
 
     const namespaces = new Set([OF_HEIRS, ...headers.map(({ namespace }) => namespace)])
     const here = [shared, ...hosted].flatMap((each) =>
@@ -108,6 +114,21 @@ export class LostLogs {
     const awaited = asker === serverId ? [] : freedIds.positionsOf(scope)
     if (!awaited) return busy('it has yet to replicate the release of operation ids')
     return { ...this.page([...changesOf(here, mark), ...elsewhere], offset, []), awaited }
+  }
+
+  private incomplete(partition: Partition, { owner }: SaveMark): HandoverAnswer {
+    const awaited = this.parts.awaitedForLastWrites(partition, owner)
+    return this.waitingFor(awaited, 'not every server has said which of its writes it holds')
+  }
+
+  /** Names those of the awaited servers that are away, since the others answer by themselves. */
+  private waitingFor(awaited: readonly string[], cause: string): HandoverAnswer {
+    const away = awaited.filter((server) => !this.parts.isHeard(server))
+    const remedy =
+      away.length > 0
+        ? `. The mesh waits for ${firstFew(away, MAX_NAMED)}. Start each such server, or retire it if it is gone for good`
+        : ''
+    return busy(`it has lost its data, and ${cause}${remedy}`)
   }
 
   /** Tells a server that lacks some worlds what has followed the mark in those of this one. */

@@ -189,11 +189,15 @@ export class Retiring {
    * retirement waits for an absent member anyway. Every short-lived server would otherwise report on every open retirement.
    */
   mayDefer(server: string, own: Holding, mesh: SeenMesh): boolean {
-    // The report under the retired name may only carry the names of an earlier round.
-    const haveBegun = this.reports(server).some(([member]) => member !== server)
-    const isLatecomer = haveBegun && !this.named(server).has(mesh.self)
-    if (!isLatecomer || this.addsWrites(server, own, mesh)) return false
+    if (!this.isLatecomer(server, mesh.self) || this.addsWrites(server, own, mesh)) return false
     return this.missing(server, mesh).some((member) => !isAlive(member, mesh))
+  }
+
+  /** Whether the member has joined since the reports began. */
+  isLatecomer(server: string, member: string): boolean {
+    // The report under the retired name may only carry the names of an earlier round.
+    const haveBegun = this.reports(server).some(([reporter]) => reporter !== server)
+    return haveBegun && !this.named(server).has(member)
   }
 
   private hasReported(server: string, member: string, mesh: SeenMesh): boolean {
