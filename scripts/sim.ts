@@ -1,7 +1,7 @@
 /**
  * The simulator's command line.
  *
- *   npm run sim -- --seeds 300 --json          seeds 1 to 300
+ *   npm run sim -- --seeds 300 --json          seeds 1 to 300 of the workload everything
  *   npm run sim -- --seed 42 --html run.html   one seed, with its space-time diagram
  *   npm run sim -- --random --seconds 60       fresh seeds for a minute
  *   npm run sim -- mixed:60 --drawn-from abc   sixty seeds that this text gives: others for each text
@@ -61,7 +61,7 @@ const EXPLAIN_MS = 20_000
 const { positionals, values } = parse()
 const json = values.json ?? false
 const known = [...WORKLOADS.keys(), ...KEEPER_VARIANTS.keys(), ...PACK_VARIANTS.keys()]
-const workload = values.workload ?? 'mixed'
+const workload = values.workload ?? 'everything'
 requireKnown(workload)
 if (values.out !== undefined) mkdirSync(values.out, { recursive: true })
 

@@ -22,7 +22,9 @@ export interface Selection {
 }
 
 /** Runs for every change of the product, since the invariants name only some of its files. */
-const GENERAL_WORKLOAD = 'mixed'
+const GENERAL_WORKLOAD = 'everything'
+/** Catches the mutants that name no workload. */
+const MUTANTS_WORKLOAD = 'mixed'
 
 export function select(changed: readonly string[], project: Project): Selection {
   const tests = new Set(changed.flatMap((file) => testsOf(file, project)))
@@ -59,7 +61,7 @@ function workloadsOf(file: string, { invariants, mutants, workloads }: Project):
     ...names.filter((name) => workloads.has(name)),
     ...mutants
       .filter(({ invariant, name }) => names.includes(invariant) || names.includes(name))
-      .map(({ workload = GENERAL_WORKLOAD }) => workload),
+      .map(({ workload = MUTANTS_WORKLOAD }) => workload),
   ]
   const guards = firstFilled([file, ...foldersOf(file)], (place) => known(namesBeside(place)))
   const own = file.startsWith('simulation/') ? known([posix.basename(file, '.ts')]) : []

@@ -82,7 +82,8 @@ export function whyNotAtRest(run: Run): string | undefined {
     if (!parseSaveMark(mark)!.isClean) return `the save of ${id} is open`
     if (envelope.carried) return `the save of ${id} carries a mark`
   }
-  const views = run.members.map(({ node }) => node && JSON.stringify(bankedOn(node)))
+  const present = run.members.filter(({ heldDown }) => !heldDown)
+  const views = present.map(({ node }) => node && JSON.stringify(bankedOn(node)))
   return new Set(views).size > 1 ? 'the servers disagree about the storages' : undefined
 }
 

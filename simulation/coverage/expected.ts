@@ -203,6 +203,10 @@ export const EXPECTED = {
     'restore without its excess': 'must occur',
     'restore refused for its excess': 'must occur',
   },
+  everything: {
+    retirement: 'must occur',
+    'retirement beside a stopped server': 'must occur',
+  },
   factory: {
     'consumer blocked': 'must occur',
     'consumer dead': 'must occur',
@@ -388,6 +392,7 @@ export const EXPECTED = {
     P5: 'must occur',
     P6: 'must occur',
     P7: 'must occur',
+    P8: 'must occur',
     Q1: 'must occur',
     R1: 'must occur',
     S1: 'must occur',

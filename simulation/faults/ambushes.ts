@@ -16,6 +16,7 @@ export const COPYING = ['copyBegun', 'copyInstalling'] as const
 
 /** The phases that each workload reaches. */
 const PHASES = {
+  everything: [...WITHDRAWING, 'itemsMoved', 'rightsHandedOver', 'hostingChanged', 'leaderElected'],
   mixed: [...JOURNALLING, ...FOLDING, 'storagesPacked'],
   withdrawals: [...WITHDRAWING, ...FOLDING],
   renames: WITHDRAWING,

@@ -4,7 +4,7 @@ import type { Run } from './run.js'
 
 export const MOVING_WORLD = 'nether'
 /** Workloads in which worlds come and go. */
-const MOVING: ReadonlySet<string> = new Set(['worlds', 'crossings', 'world-hunt', 'ageing'])
+const MOVING: ReadonlySet<string> = new Set(['worlds', 'crossings', 'world-hunt', 'ageing', 'everything'])
 
 /** A world that servers take in and drop, and the shared partition. Server 0 hosts the world from its first start. */
 export function forWorlds(options: RunOptions): RunOptions {

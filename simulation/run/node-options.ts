@@ -1,5 +1,4 @@
 import type { MeshNodeOptions } from '../../src/node/config/config.js'
-import { kindFor } from '../../src/server/settings.js'
 import { worldsAtStart } from './for-worlds.js'
 import type { RunOptions } from './options.js'
 import { RESOLVERS } from './resolvers.js'
@@ -8,7 +7,7 @@ import { judgingLogger } from './swallowed-errors.js'
 
 const SECRET = new Uint8Array(32).fill(7)
 const PORT = 7000
-const WITH_GAME_SERVERS: ReadonlySet<string> = new Set(['cheats', 'deals', 'factory'])
+const WITH_GAME_SERVERS: ReadonlySet<string> = new Set(['cheats', 'deals', 'everything', 'factory'])
 /** These workloads read the ledgers of all servers. */
 const READ_LEDGERS: ReadonlySet<string> = new Set([
   'rollbacks',
@@ -30,8 +29,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     durability: options.durability[server]!,
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,
-    keeper: options.keepers?.includes(server) === true,
-    ...(options.nonVoters?.includes(server) && { role: 'member' }),
+    ...rolesOf(options, server),
     ...(options.withoutBatching?.includes(server) && { batchContainers: false }),
     ...(options.beats?.without.includes(server) && { beats: false, preloadOnTake: false }),
     ...(options.rounds?.without.includes(server) && { rounds: false }),
@@ -44,10 +42,17 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     ...((options.workload === 'ageing' || WITH_GAME_SERVERS.has(options.workload)) && {
       logger: judgingLogger(run, server),
     }),
-    ...(WITH_GAME_SERVERS.has(options.workload) && kindFor({ found: options.keepers!.includes(server) })),
     ...options.node,
     resolver: RESOLVERS[options.resolvers[server]!],
   }
+}
+
+function rolesOf(options: RunOptions, server: number): Partial<MeshNodeOptions> {
+  const { keepers, kinds, nonVoters, workload } = options
+  if (kinds) return kinds[server] ? { kind: kinds[server] } : {}
+  const keeper = keepers?.includes(server) === true
+  if (WITH_GAME_SERVERS.has(workload)) return { kind: keeper ? 'keeper' : 'game' }
+  return { keeper, ...(nonVoters?.includes(server) && { role: 'member' }) }
 }
 
 /** A server whose ledger is read keeps one, even in memory. */

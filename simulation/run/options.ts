@@ -2,6 +2,7 @@ import type { DormancyLimits, RoundTuning } from '../../src/base/model/tuning.js
 import { SeededRandom } from '../../src/base/util/seeded-random.js'
 import type { RaftSizes } from '../../src/consensus/group/raft-sizes.js'
 import type { RaftConfigOptions } from '../../src/node/config/config.js'
+import type { ServerKind } from '../../src/node/config/kinds.js'
 import type { DiskProfile } from '../../src/virtual/disk/store.js'
 import type { NetworkProfile } from '../../src/virtual/network/conditions.js'
 import { withAmbushes } from '../faults/ambushes.js'
@@ -96,6 +97,11 @@ export interface RunOptions {
   readonly faults: readonly Fault[]
   /** How each server decides conflicts; they need not agree. */
   readonly resolvers: readonly ResolverChoice[]
+  /**
+   * If this is set, each server gets its kind or none, and `startServer` completes its settings. `keepers` and `nonVoters` then
+   * say what the checkers expect of those settings.
+   */
+  readonly kinds?: readonly (ServerKind | undefined)[]
   /** The servers that run with `keeper: true`. */
   readonly keepers?: readonly number[]
   /** The servers that run with `role: 'member'`. */

@@ -32,6 +32,7 @@ import { Probes } from './probes.js'
 import type { Heard, OpenQuestion, PublishedEvent, Repeated, TimedValue } from './records.js'
 import { type ServerStatus, statusOf } from './server-status.js'
 import { crashSomeStops, damageSomePacks, watchStacks } from './sleep-sooner.js'
+import { startAsServer } from './start-as-server.js'
 import { TransferAccount } from './transfer-account.js'
 import { tuningOf } from './tuning.js'
 import type { Violation } from './violation.js'
@@ -295,7 +296,8 @@ export class Run {
       this.#forgot(server, undefined)
     }
     const isRecovered = this.groupWrites.recoveries.delete(server)
-    const start = isRecovered ? startRecovered : (given: MeshNodeOptions) => MeshNode.start(given)
+    const startNode = this.options.kinds ? startAsServer : (given: MeshNodeOptions) => MeshNode.start(given)
+    const start = isRecovered ? startRecovered : startNode
     const { founder, founderAsks = false, secondFounder } = this.options
     if (server !== founder && server !== secondFounder) return start(options)
     // A server whose disk is copied returns as a later incarnation, which belongs to no group yet.

@@ -9,6 +9,7 @@ import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forDistant, forMoves } from './for-backends.js'
 import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
+import { forEverything, withSmallMesh } from './for-everything.js'
 import { FACTORY_SERVERS, forFactory } from './for-factory.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
@@ -90,6 +91,9 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   crossings: { adjust: steps(withoutForgetting, strong, using('crossings', forCrossings)) },
   distant: { servers: 3, adjust: steps(withoutForgetting, using('backends', forDistant)) },
   engines: ofSaves,
+  everything: {
+    adjust: steps(using('mesh', withSmallMesh), forSaves, strong, using('everything', forEverything)),
+  },
   expiry: { adjust: using('expiry', forExpiry) },
   factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
   fair: ofSaves,

@@ -15,6 +15,7 @@ import { disposables } from './disposables/disposables.js'
 import { distant } from './distant.js'
 import { engines } from './engines/engines.js'
 import { events } from './events.js'
+import { everything } from './everything/everything.js'
 import { expiry } from './expiry.js'
 import { factory } from './factory/factory.js'
 import { fair } from './fair.js'
@@ -60,7 +61,7 @@ import type { Workload } from './workload.js'
 import { worldHunt } from './world-hunt.js'
 import { worlds } from './worlds.js'
 
-/** Several at once: what most runs do. */
+/** Deposits, withdrawals and events on bare nodes. */
 const mixed: Workload = {
   name: 'mixed',
   begin(run) {
@@ -80,6 +81,7 @@ const withdrawalsAndInventories: Workload = {
 
 export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
   [
+    everything,
     mixed,
     counters,
     flood,

@@ -1,5 +1,6 @@
 import type { MeshNode } from '../../src/node/mesh-node.js'
-import { type Run, textOf } from '../run/run.js'
+import type { Server } from '../cluster/server.js'
+import { type Run, stackOf, textOf } from '../run/run.js'
 import { hasCode } from './counters.js'
 
 /** How long a node may try a strong operation. */
@@ -76,4 +77,14 @@ export function inTurn(
     run.cluster.after(2 * TIMEOUT_MS, () => go(step))
   }
   next(0, 0)
+}
+
+/** Keeps the run going until the story has ended. A question ends with its server's process, so every process asks it. */
+export function tell(run: Run, what: string, story: Promise<void>): void {
+  const ask = (server: Server<MeshNode>) =>
+    run.ask(server, what, story, (error) => {
+      if (error !== undefined) run.fail('N1', `cannot ${what}: ${stackOf(error)}`, undefined)
+    })
+  for (const server of run.members) ask(server)
+  run.onRunning(ask)
 }

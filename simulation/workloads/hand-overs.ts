@@ -1,6 +1,14 @@
 import { HandOverFailedError } from '../../src/base/model/errors.js'
+import type { MeshNode } from '../../src/node/mesh-node.js'
 import type { Run } from '../run/run.js'
 import { attempt } from './attempt.js'
+
+const handedOver = new WeakSet<MeshNode>()
+
+/** Such a node is no keeper any more. */
+export function hasHandedOver(node: MeshNode): boolean {
+  return handedOver.has(node)
+}
 
 /** In a run with keepers, an operator has a few servers hand over everything, and interrupts some of them. */
 export function orderHandOvers(run: Run): void {
@@ -16,6 +24,7 @@ export function orderHandOvers(run: Run): void {
       attempt(run, server, 'hand-over', async (node) => {
         try {
           await node.handOver({ signal: interruption.signal })
+          handedOver.add(node)
           run.coverage.count('keepers', 'hand-over completed')
         } catch (error) {
           if (!(error instanceof HandOverFailedError)) throw error

@@ -42,12 +42,12 @@ t.test('a change selects the slow tests of its folder, and those that import it'
 })
 
 t.test('a change selects the workloads of the invariants that name it, or else its folder', async (t) => {
-  t.same(workloadsOf('src/items/saves/owner.ts'), ['mixed', 'saves'])
-  t.same(workloadsOf('src/items/saves/core/take-over.ts'), ['mixed', 'take-overs'])
-  t.same(workloadsOf('src/items/saves/new.ts'), ['mixed', 'saves', 'take-overs'])
-  t.same(workloadsOf('src/items/new/new.ts'), ['chests', 'mixed', 'saves', 'take-overs'])
-  t.same(workloadsOf('simulation/workloads/chests.ts'), ['chests', 'mixed'])
-  t.same(workloadsOf('src/cli/main.ts'), ['mixed'])
+  t.same(workloadsOf('src/items/saves/owner.ts'), ['everything', 'saves'])
+  t.same(workloadsOf('src/items/saves/core/take-over.ts'), ['everything', 'take-overs'])
+  t.same(workloadsOf('src/items/saves/new.ts'), ['everything', 'saves', 'take-overs'])
+  t.same(workloadsOf('src/items/new/new.ts'), ['chests', 'everything', 'saves', 'take-overs'])
+  t.same(workloadsOf('simulation/workloads/chests.ts'), ['chests', 'everything'])
+  t.same(workloadsOf('src/cli/main.ts'), ['everything'])
   t.same(workloadsOf('docs/guide/saves.md', 'test/items/saves/players.ts'), [])
 })
 

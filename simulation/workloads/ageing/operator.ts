@@ -188,6 +188,19 @@ export class Operator {
     return this.poll(invariant, complaint, TOOL_MS, 4 * RETRY_MS)
   }
 
+  /** The same for a call on one server, which must soon succeed. */
+  require(
+    invariant: NameIn<'check'>,
+    server: Host,
+    what: string,
+    act: (node: MeshNode) => Promise<unknown>,
+  ): Promise<void> {
+    return this.demand(invariant, async () => {
+      const answer = await this.call(server, what, act)
+      return answer instanceof Error ? `${server.name} cannot ${what}: ${answer.message}` : undefined
+    })
+  }
+
   /** Waits until `whyNot` returns no reason. A reason that lasts for `withinMs` breaks the invariant. */
   until(invariant: string, whyNot: () => string | undefined, withinMs = STEP_MS): Promise<void> {
     return this.poll(invariant, async () => whyNot(), withinMs, LOOK_MS)

@@ -1,15 +1,14 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { watchLedgerStalls } from '../../checkers/deals-recorded.js'
-import { whyNotAtRest } from '../../checkers/deals-whole.js'
 import { hasCheats } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
-import { attempt, pauseOf } from '../attempt.js'
+import { attempt } from '../attempt.js'
 import { BACKUP_REFUSALS } from '../backups.js'
-import { untilItComesAbout } from '../come-about.js'
 import { scatter, type Workload } from '../workload.js'
 import { backUp } from './backup.js'
 import { botchDeals } from './botched-deals.js'
 import { restoreBuilder } from './builder.js'
+import { closeAll, playCalm, SETTLED_WITHIN_MS, settle } from './calm.js'
 import { claimLosses } from './desk.js'
 import { attemptHeist, restartAlone } from './heist.js'
 import { overlapCuts } from './overlapping-cuts.js'
@@ -21,9 +20,8 @@ import { withdrawUnsaved } from './unsaved-cover.js'
 
 const STRIKES_A_SECOND = 0.2
 const BACKUPS_A_SECOND = 0.1
-const HOLD_MS = { inStorm: 1_500, inCalm: 10_000 } as const
+const HOLD_MS = 1_500
 const CALM_MS = 4_000
-const SETTLED_WITHIN_MS = 30_000
 
 const towns = new WeakMap<Run, Town>()
 
@@ -40,18 +38,7 @@ export const deals: Workload = {
     const random = run.cluster.kernel.random.fork('workload-deals')
     const town = new Town(run, random.fork('town'))
     towns.set(run, town)
-    watchLedgerStalls(run)
-    town.begin()
-    scatter(run, random.fork('strikes'), STRIKES_A_SECOND, (_, draw) => town.strike(draw))
-    scatter(run, random.fork('backups'), BACKUPS_A_SECOND, (_, draw) =>
-      attempt(
-        run,
-        draw.pick(run.members),
-        'back up',
-        (node) => backUp(run, node, HOLD_MS.inStorm, draw),
-        BACKUP_REFUSALS,
-      ),
-    )
+    beginStorm(run, town, random)
   },
   finish(run) {
     const random = run.cluster.kernel.random.fork('calm-of-deals')
@@ -65,37 +52,33 @@ export const deals: Workload = {
  */
 export const cheats: Workload = { ...deals, name: 'cheats' }
 
+/** Lets the town play, strikes its servers and its database, and backs it up. */
+export function beginStorm(run: Run, town: Town, random: SeededRandom): void {
+  watchLedgerStalls(run)
+  town.begin()
+  scatter(run, random.fork('strikes'), STRIKES_A_SECOND, (_, draw) => town.strike(draw))
+  scatter(run, random.fork('backups'), BACKUPS_A_SECOND, (_, draw) =>
+    attempt(
+      run,
+      draw.pick(run.members),
+      'back up',
+      (node) => backUp(run, node, HOLD_MS, draw),
+      BACKUP_REFUSALS,
+    ),
+  )
+}
+
 async function afterStorm(run: Run, town: Town, random: SeededRandom): Promise<void> {
-  const settle = () =>
-    untilItComesAbout(run, 'U13', 'the games have not settled', SETTLED_WITHIN_MS, () => town.whyUnsettled())
-  const closeAll = () => {
-    town.homes.clear()
-    return untilItComesAbout(run, 'U13', 'the games have not closed', SETTLED_WITHIN_MS, () =>
-      whyNotAtRest(run),
-    )
-  }
-  await settle()
-  await playCalm(run, town, random)
-  await settle()
-  await closeAll()
+  await settle(run, town)
+  await playCalm(run, town, { node: run.members[0]!.node!, forMs: CALM_MS }, random)
+  await settle(run, town)
+  await closeAll(run, town)
   for (const scene of hasCheats(run)
     ? [attemptHeist, withdrawUnsaved, takeReleaseBack, restartAlone, botchDeals]
     : [overlapCuts, claimLosses, restoreBuilder, strayOntoCopy])
     await scene(run, town, random)
   if (run.options.hasSickDisks) await outlastSickDisk(run, town, random)
   town.populate()
-  await settle()
-  await closeAll()
-}
-
-async function playCalm(run: Run, town: Town, random: SeededRandom): Promise<void> {
-  const node = run.members[0]!.node!
-  town.phase = 'calm'
-  await pauseOf(node, CALM_MS)
-  town.isBackingUp = true
-  const [gap] = await backUp(run, node, HOLD_MS.inCalm, random)
-  if (gap) run.fail('U12', `a backup in a calm says that ${gap.server} ${gap.detail}`, undefined)
-  town.isBackingUp = false
-  await pauseOf(node, CALM_MS / 4)
-  town.phase = 'rest'
+  await settle(run, town)
+  await closeAll(run, town)
 }

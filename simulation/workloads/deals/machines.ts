@@ -1,5 +1,5 @@
 import type { LoadedChunk } from '../../../src/server/game-server.js'
-import { DEPOT, type DealerState, EXCHANGE } from '../../run/dealers.js'
+import { DEPOT, type DealerState, EXCHANGE, GOODS } from '../../run/dealers.js'
 import type { Run } from '../../run/run.js'
 import { inTurn } from '../come-about.js'
 import { uuidOf } from '../containers.js'
@@ -8,6 +8,7 @@ const MACHINES = [
   { name: 'hopper', storage: DEPOT, direction: 'input', rate: 200 },
   { name: 'dispenser', storage: EXCHANGE, direction: 'output', rate: 10 },
 ] as const
+const CONVEYOR = { id: uuidOf(1_000), from: uuidOf(0), to: uuidOf(1), items: GOODS, rate: 100 } as const
 
 const placeOf = (world: string, machine: number) => ({ world, position: { x: machine, y: 64, z: 0 } })
 
@@ -27,6 +28,11 @@ export function buildMachines(run: Run, chunks: readonly string[]): void {
       (node) => Promise.all(transfers.map((transfer) => node.containerTransfers.create(transfer))),
     ])
   }
+}
+
+/** Connects the anchors of `buildMachines`, so that goods also move from the depot to the exchange. */
+export function buildConveyor(run: Run): void {
+  inTurn(run, [(node) => node.transfers.create(CONVEYOR)])
 }
 
 export async function attachMachines(id: string, chunk: LoadedChunk<DealerState>): Promise<void> {

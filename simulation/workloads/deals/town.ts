@@ -13,6 +13,7 @@ import { type Plan, Zone } from './zone.js'
 
 /** Players meet more often if only the last servers have any. */
 const ZONES = 2
+const MOST_TICK_MS = 120
 const AWAY_MS = { least: 300, most: 5_000 } as const
 /** A server sends a cut or two within this time. */
 const STALL_MS = 300
@@ -34,6 +35,9 @@ export class Town implements Plan {
   readonly releases = new Map<number, { version: number; acceptUpToVersion?: number | undefined }>()
   readonly players: readonly string[]
   readonly hosts: readonly number[]
+  readonly mostTickMs: number
+  /** The hosts to which players may switch. */
+  private openHosts: readonly number[]
   /** The latest game of each host. */
   private readonly zones = new Map<number, Zone>()
   private readonly stormEndsUs: number
@@ -41,9 +45,12 @@ export class Town implements Plan {
   constructor(
     private readonly run: Run,
     private readonly random: SeededRandom,
+    { hosts = run.members.slice(-ZONES).map(({ number }) => number), mostTickMs = MOST_TICK_MS } = {},
   ) {
     this.database = new Database(run)
-    this.hosts = run.members.slice(-ZONES).map(({ number }) => number)
+    this.hosts = hosts
+    this.openHosts = hosts
+    this.mostTickMs = mostTickMs
     this.chunks = this.hosts.map((host) => `chunk-${host}`)
     this.players = Array.from({ length: random.integer(4, 8) }, (_, number) => `player-${number}`)
     this.stormEndsUs = run.nowUs + run.options.safetyMs * 1_000
@@ -82,12 +89,19 @@ export class Town implements Plan {
   }
 
   populate(): void {
+    this.openHosts = this.hosts
     for (const [index, id] of [...this.chunks, ...this.players].entries())
-      this.homes.set(id, this.hosts[index % ZONES]!)
+      this.homes.set(id, this.hosts[index % this.hosts.length]!)
   }
 
   switchServer(player: string): void {
-    this.homes.set(player, this.random.pick(this.hosts.filter((host) => host !== this.homes.get(player))))
+    this.homes.set(player, this.random.pick(this.openHosts.filter((host) => host !== this.homes.get(player))))
+  }
+
+  /** Sends the players and chunks of a server to the other hosts, until the town is populated again. */
+  evacuate(server: number): void {
+    this.openHosts = this.hosts.filter((host) => host !== server)
+    for (const [id, home] of this.homes) if (home === server) this.switchServer(id)
   }
 
   /** The database goes away for all, or one server fails with cuts on their way while some of its players move on. */

@@ -9,7 +9,6 @@ import type { Line } from './line.js'
 import { attachMachines } from './machines.js'
 import { bank, confirm, DEAL_REFUSALS, deal, type Party, passToFriends, setSaveable } from './moves.js'
 
-const MOST_TICK_MS = 120
 const RELOAD_MS = 300
 /** The share of actions that another one follows in the same turn, so that groups merge and logouts meet them. */
 const BURST_SHARE = 0.35
@@ -25,6 +24,8 @@ export interface Plan {
   readonly phase: 'storm' | 'rest' | 'calm'
   readonly isBackingUp: boolean
   readonly chunks: readonly string[]
+  /** The longest pause between two turns of a game. */
+  readonly mostTickMs: number
   /** The server that should have each save loaded. */
   readonly homes: ReadonlyMap<string, number>
   switchServer(player: string): void
@@ -56,7 +57,7 @@ export class Zone {
       if (plan.phase !== 'rest')
         do this.watch('play', this.act())
         while (random.chance(BURST_SHARE))
-      await pauseOf(game.node, plan.phase === 'rest' ? RELOAD_MS : random.uniform() * MOST_TICK_MS)
+      await pauseOf(game.node, plan.phase === 'rest' ? RELOAD_MS : random.uniform() * plan.mostTickMs)
     }
   }
 
@@ -124,7 +125,7 @@ export class Zone {
     setSaveable(player.state, false)
     this.watch('pass items on', passToFriends(player, others.slice(-2), random))
     const untilUs = run.nowUs + random.pick(CHEATS_MS) * 1_000
-    while (run.nowUs < untilUs && plan.phase === 'storm') await pauseOf(game.node, MOST_TICK_MS)
+    while (run.nowUs < untilUs && plan.phase === 'storm') await pauseOf(game.node, plan.mostTickMs)
     await player.session.close()
   }
 

@@ -1,7 +1,6 @@
-import type { MeshNode } from '../../../src/node/mesh-node.js'
-import type { Server } from '../../cluster/server.js'
-import { type Run, stackOf } from '../../run/run.js'
+import type { Run } from '../../run/run.js'
 import { watchSwallowedErrors } from '../../run/swallowed-errors.js'
+import { tell } from '../come-about.js'
 import { beginRenames, RENAMED_WITHIN_MS, untilRenamed } from '../renames.js'
 import type { Workload } from '../workload.js'
 import { connectBlocks } from './blocks.js'
@@ -71,14 +70,4 @@ export const factory: Workload = {
       rested.then(() => requireExactCount(run, factories.get(run)!.works)),
     )
   },
-}
-
-/** Keeps the run going until the story has ended. A question ends with its server's process, so every process asks it. */
-function tell(run: Run, what: string, story: Promise<void>): void {
-  const ask = (server: Server<MeshNode>) =>
-    run.ask(server, what, story, (error) => {
-      if (error !== undefined) run.fail('N1', `cannot ${what}: ${stackOf(error)}`, undefined)
-    })
-  for (const server of run.members) ask(server)
-  run.onRunning(ask)
 }

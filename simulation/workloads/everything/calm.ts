@@ -1,0 +1,114 @@
+import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
+import { majority } from '../../../src/consensus/raft/quorum.js'
+import { MOVING_WORLD } from '../../run/for-worlds.js'
+import type { Run } from '../../run/run.js'
+import { calm as untilRetired } from '../ageing/calm.js'
+import type { Host, Operator } from '../ageing/operator.js'
+import { closeAll, playCalm, settle } from '../deals/calm.js'
+import type { Town } from '../deals/town.js'
+import { hasHandedOver } from '../hand-overs.js'
+import { Group } from './group.js'
+import { Visitor } from './visitor.js'
+
+const PLAY_MS = 1_500
+const RETIREMENT_SHARE = 0.5
+
+/**
+ * What a healed mesh must get done. It has one Raft group, admits its players, hosts a world anywhere and makes a consistent backup.
+ * One server is then stopped under play, and in half of the seeds another one is lost and retired. Neither may cost the others anything.
+ */
+export class Calm {
+  private readonly group: Group
+  private readonly visitor: Visitor
+
+  constructor(
+    private readonly run: Run,
+    private readonly town: Town,
+    private readonly operator: Operator,
+    private readonly random: SeededRandom,
+  ) {
+    this.group = new Group(run, operator)
+    this.visitor = new Visitor(run, town, operator)
+  }
+
+  private get running(): Host[] {
+    return this.run.members.filter(({ heldDown }) => !heldDown)
+  }
+
+  async play(): Promise<void> {
+    const { group, operator, random, run, town } = this
+    await this.startAll()
+    await group.requireService(run.members)
+    await this.hostWorld(operator.steady)
+    await settle(run, town)
+    await playCalm(run, town, { node: operator.steady.node!, forMs: PLAY_MS }, random)
+    await this.stopUnderPlay()
+    if (random.chance(RETIREMENT_SHARE)) await this.loseServer()
+    await this.startAll()
+    town.populate()
+    await settle(run, town)
+    await closeAll(run, town)
+  }
+
+  private async startAll(): Promise<void> {
+    await Promise.all(this.run.members.map((server) => this.operator.start(server)))
+    await this.group.requireWhole()
+  }
+
+  private hostWorld(server: Host): Promise<void> {
+    return this.operator.require('H2', server, 'add the world', ({ worlds }) => worlds.add(MOVING_WORLD))
+  }
+
+  /** The players of the stopped server go on elsewhere, and whatever was banked on it can be taken (P8). */
+  private async stopUnderPlay(): Promise<void> {
+    const { group, operator, random, run, town, visitor } = this
+    const server = random.pick(run.members.filter((each) => this.canDoWithout([each])))
+    town.phase = 'calm'
+    await visitor.bank(server)
+    await operator.pass(random.uniform() * PLAY_MS)
+    town.evacuate(server.number)
+    await operator.stop(server)
+    await group.requireService(this.running)
+    await operator.pass(PLAY_MS)
+    town.phase = 'rest'
+    await settle(run, town)
+    await closeAll(run, town)
+    await visitor.takeAll(random.pick(this.running), 'P8', `after the clean stop of ${server.name}`)
+  }
+
+  /** A server vanishes with its disk and is retired, if possible while another one is stopped. Its items come back (F9). */
+  private async loseServer(): Promise<void> {
+    const { operator, random, run, visitor } = this
+    await this.startAll()
+    const others = random.shuffle(run.members.filter((server) => server !== operator.steady))
+    const lost = others.find((server) => this.canDoWithout([server]))
+    if (!lost) return
+    const stopped = others.find(
+      (server) =>
+        server !== lost &&
+        run.options.kinds![server.number] === 'occasional' &&
+        this.canDoWithout([server, lost]),
+    )
+    const replica = await operator.awaitKnown(lost)
+    await visitor.bank(lost)
+    await untilRetired(run, operator, run.members)
+    if (stopped) await operator.stop(stopped)
+    if (stopped) await untilRetired(run, operator, this.running)
+    operator.wipe(lost)
+    await operator.retire(lost, replica, this.running)
+    await untilRetired(run, operator, this.running)
+    await visitor.takeAll(random.pick(this.running), 'F9', `after the retirement of ${lost.name}`)
+    run.coverage.count('everything', stopped ? 'retirement beside a stopped server' : 'retirement')
+  }
+
+  /** The promises hold only while a keeper and a majority of the voters remain. */
+  private canDoWithout(away: readonly Host[]): boolean {
+    const { keepers } = this.run.options
+    const left = this.run.members.filter((server) => !away.includes(server))
+    const voters = this.group.voters()
+    return (
+      left.some(({ node, number }) => keepers!.includes(number) && !hasHandedOver(node!)) &&
+      left.filter(({ name }) => voters.includes(name)).length >= majority(voters.length)
+    )
+  }
+}
