@@ -299,7 +299,7 @@ export class Run {
     const startNode = this.options.kinds ? startAsServer : (given: MeshNodeOptions) => MeshNode.start(given)
     const start = isRecovered ? startRecovered : startNode
     const { founder, founderAsks = false, secondFounder } = this.options
-    if (server !== founder && server !== secondFounder) return start(options)
+    if (server !== founder && server !== secondFounder) return start({ ...options, found: false })
     // A server whose disk is copied returns as a later incarnation, which belongs to no group yet.
     const isRepeated = generation > 1 && (server !== founder || this.isCopied(server))
     const asks = isRepeated || (server === founder && (this.strong.founded || founderAsks))
