@@ -1,3 +1,5 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { ItemCounts, LentSaves, MeshNode } from '../../src/index.js'
 import { until } from '../until.js'
@@ -28,6 +30,28 @@ export async function checkKeptLines(t: Test, release: Build, today: Build): Pro
   const keeper = await servers.start(today, 'keeper', asKeeper)
   await keeper.ready
   t.same(await linesOf(keeper), ['match deposit 3', 'match deposit 4'])
+}
+
+/** A search skips the finished files of a ledger by their digests, so it would miss lines if it misread one. */
+export async function checkDigests(t: Test, release: Build, today: Build): Promise<void> {
+  const servers = new Servers(t)
+  const options = { found: true, ledger: { maxBytes: 512 * 1024 } }
+  const players = Array.from({ length: 600 }, (_, index) => `player-${index}`)
+  const old = await servers.start(release, 'hub', options)
+  await old.ready
+  for (const [index, by] of players.entries()) {
+    const { durable } = old.storage(`vault-${index % 7}`).deposit(DIAMOND, index + 1, { by })
+    if (index % 50 === 49) await durable
+  }
+  await servers.stop()
+  const names = readdirSync(join(servers.directory, 'hub'), { recursive: true, encoding: 'utf8' })
+  t.ok(names.filter((name) => name.endsWith('.digest')).length > 1, 'the release has written digests')
+
+  const hub = await servers.start(today, 'hub', options)
+  await hub.ready
+  for (const index of [0, 299, 599])
+    t.match((await hub.ledger.search({ by: players[index]! })).entries, [{ amount: BigInt(index + 1) }])
+  t.equal((await hub.ledger.search({ storage: 'vault-6' })).entries.length, 85)
 }
 
 /** Today's support desk gives back a loss from the earlier saves and the ledger of the release, and adds copies of its own. */

@@ -34,7 +34,7 @@ const takeAll = (node: MeshNode, amount: number) =>
   )
 
 /** The call is refused until the server counts as dead. */
-const retireLost = (node: MeshNode) =>
+export const retireLost = (node: MeshNode) =>
   until(() =>
     node.members.retire(['lost']).then(
       () => true,

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { nonEmpty } from '../non-empty.js'
 import { until } from '../until.js'
 import { checkContents, checkGoesOn, checkListing, writeContents } from './contents.js'
 import { HUB, MARKET } from './market.js'
@@ -52,7 +51,7 @@ export async function checkMixedMesh(
   t.equal((await old.audit.mesh(PATIENT)).outcome, 'balanced', 'the audit of the old server')
 }
 
-/** `doctor` of either version is content with the other's protections, unless the release runs without its defaults. */
+/** `doctor` of either version is content with the other's protections. */
 export async function checkProtections(t: Test, release: Build, today: Build): Promise<void> {
   const servers = new Servers(t)
   const saves = join(servers.directory, 'saves')
@@ -62,9 +61,5 @@ export async function checkProtections(t: Test, release: Build, today: Build): P
   const adviceOf = async (build: Build, server: string) =>
     (await servers.doctor(build, server)).advice.filter(({ topic }) => topic === 'protections')
 
-  const [ofToday, ofRelease] = [await adviceOf(today, 'new'), await adviceOf(release, 'old')]
-  if (release.defaults) return void t.same([ofToday, ofRelease], [[], []])
-  for (const { message } of [...nonEmpty(ofToday), ...nonEmpty(ofRelease)])
-    t.match(message, /, old runs without/)
-  t.ok(ofToday.some(({ message, remedy }) => /doubled? /.test(message) && /^Upgrade/.test(remedy)))
+  t.same([await adviceOf(today, 'new'), await adviceOf(release, 'old')], [[], []])
 }

@@ -12,7 +12,7 @@ const QUICK = { heartbeatIntervalMs: 200 }
 const UNREADY = {
   code: 'LINK_REFUSED',
   reason: 'unsupported-version',
-  message: /old runs a release before 0\.10\.0/,
+  message: /old runs a release before 1\.0\.0/,
 }
 
 async function failuresOf(servers: Servers, today: Build, serverId: string): Promise<string[]> {

@@ -22,8 +22,9 @@ import {
   checkTable,
 } from './game-files.js'
 import { checkVersionedSaves } from './game-versions.js'
-import { checkEarlierSaves, checkKeptLines } from './history.js'
+import { checkDigests, checkEarlierSaves, checkKeptLines } from './history.js'
 import { checkJavaSave, checkStamp } from './java.js'
+import { checkSaveNumbers, checkTallies } from './lost-disks.js'
 import { checkBackup, checkOpenRetirement, checkReportLeft } from './lost-servers.js'
 import { checkChosenDatabase } from './mysql-urls.js'
 import { PLACES } from './places.js'
@@ -49,7 +50,7 @@ t.test('data', async (t) => {
   // These checks mostly wait for their servers.
   t.jobs = 3
   t.test('a stamp of the Java client of 0.3.0 opens', (t) => checkStamp(t, releases['0.3.0'], current))
-  for (const version of ['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)
+  for (const version of ['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '1.0.0'] as const)
     t.test(`a save that the Java client of ${version} has stored is reconciled`, (t) =>
       checkJavaSave(t, releases[version], current),
     )
@@ -140,6 +141,11 @@ t.test('data', async (t) => {
   t.test('a config.json of 0.10.0 with removed keys opens', (t) =>
     checkRemovedKeys(t, releases['0.10.0'], current),
   )
+  t.test('the tallies of 1.0.0 correct a save after a lost disk', (t) =>
+    checkTallies(t, releases['1.0.0'], current),
+  )
+  t.test('the numbers of 1.0.0 show an outdated save', (t) => checkSaveNumbers(t, releases['1.0.0'], current))
+  t.test("the digests of 1.0.0 find its ledger's lines", (t) => checkDigests(t, releases['1.0.0'], current))
   t.test('a save of 0.3.0 keeps its debts', (t) => checkDebts(t, releases['0.3.0'], current))
   t.test('a rollback of 0.3.0 stays recorded', (t) => checkRollback(t, releases['0.3.0'], current))
 })

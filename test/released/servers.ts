@@ -12,15 +12,6 @@ import { type Build, importFrom, runWithLog } from './releases.js'
 export const PATIENT = { timeoutMs: 45_000 }
 export const LOOPBACK = { host: '127.0.0.1', port: 0 }
 
-/** What the manual of 0.10.0 gives keepers and jars in place of `defaults: '0.10'`. */
-const SWITCHES_OF_DEFAULTS = {
-  namesakeStaysOut: true,
-  outlastDisk: true,
-  rationScarceItems: true,
-  rounds: true,
-  spareKeepers: true,
-}
-
 type Health = Given<'health'>
 type Diagnosis = Pick<Health, 'findings' | 'verdict'> & { advice: NonNullable<Health['advice']> }
 
@@ -41,10 +32,8 @@ export class Servers {
   }
 
   async start(build: Build, serverId: string, options: Partial<MeshNodeOptions> = {}): Promise<MeshNode> {
-    const switches = build.defaults === '0.10' && SWITCHES_OF_DEFAULTS
     const node = await build.library.MeshNode.start({
       ...this.#settingsOf(serverId),
-      ...switches,
       ...options,
     })
     this.#started.push(node)
