@@ -46,6 +46,9 @@ export async function checkDirectories(t: Test, release: Build, today: Build): P
   const mine = await servers.start(today, 'mine', { peers })
   await mine.ready
   await checkGoesOn(t, lobby, mine, contents)
+  await servers.stop()
+  for (const serverId of ['lobby', 'mine'])
+    await t.rejects(servers.start(today, serverId, { clusterId: 'staging' }), /data of the mesh released/)
 }
 
 async function checkLedger(t: Test, node: MeshNode, written: readonly LedgerEntry[]): Promise<void> {

@@ -3,6 +3,7 @@ import { LAST_OFFER_MS } from '../../base/model/timings.js'
 import {
   type Backend,
   type BackendSession,
+  type CellPosition,
   MAX_MESSAGES_SENT,
   type ServerMessage,
 } from '../../base/ports/backend.js'
@@ -48,6 +49,8 @@ export interface BackendDriverOptions {
   /** Whether large pieces are compressed. */
   readonly compression: boolean
   readonly admission: BackendAdmission
+  /** Set if the data directory has yet to learn the name of its mesh. It throws if the backend may be another mesh's. */
+  readonly unnamed?: { requireKnownWriter(positions: readonly CellPosition[]): void } | undefined
   readonly replicator: Replicator
   readonly partitions: ReadonlyMap<string, Partition>
   /** Whether no local write is still waiting to reach the partitions. */
@@ -87,6 +90,7 @@ export class BackendDriver implements Relay, StoreHost {
       ...options,
       alias: () => this.alias,
       admit: async (session) => {
+        options.unnamed?.requireKnownWriter(await session.cells.positions(''))
         await Promise.all([requireOwnStore(session, authenticator.mark), this.checkName(session)])
       },
       onNews: (what) => {

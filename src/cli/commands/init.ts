@@ -12,6 +12,7 @@ import {
   saveConfig,
 } from '../../data-directory/config-file.js'
 import { homeOf } from '../../data-directory/data-directory.js'
+import { checkClusterFile } from '../../durable/commit/cluster-file.js'
 import { doubtAboutSecret, readSecrets, SECRET_NAME, writeSecrets } from '../../mesh/trust/key-files.js'
 import { checkOptions } from '../../node/config/config.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -65,6 +66,7 @@ async function init(context: CommandContext, options: InitOptions): Promise<void
       `${configPath(dataDir)} exists: a mesh is founded once; start this server with \`silo-mesh up\``,
     )
   }
+  await checkClusterFile(disk, dataDir, options.cluster)
   const swarm = await foundSwarm(context, options)
   await disk.makeDirectory(dataDir)
   if (!(await hasSecret(context, dataDir))) {

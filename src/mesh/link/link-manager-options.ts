@@ -5,7 +5,7 @@ import type { CrashLoss } from '../../base/ports/backend.js'
 import type { Channel, Environment, KeyPair, Network } from '../../base/ports/environment.js'
 import type { JoinAnswer, JoinRequest } from '../trust/core/join-messages.js'
 import type { OfGeneration } from '../trust/core/secrets.js'
-import type { Hello } from './hello.js'
+import type { Hello, Refusal } from './hello.js'
 import type { LineageFacts } from './lineage.js'
 import type { Link, LinkDownReason, LinkHandler } from './link.js'
 
@@ -60,6 +60,8 @@ export interface LinkManagerOptions {
   readonly isRetired?: (replica: ReplicaId) => boolean
   /** Without it, restores of the whole mesh play no part in the admission. */
   readonly lineage?: LineageFacts
+  /** Set if the data directory has yet to learn the name of its mesh. */
+  readonly unnamed?: MeshProof | undefined
   /**
    * Additional transports besides the environment's network, in order of preference. The order must be the same on
    * all servers.
@@ -68,6 +70,14 @@ export interface LinkManagerOptions {
   /** Default: the mesh secret is enough, and no token is known. */
   readonly trust?: LinkTrust
   readonly owner: LinkOwner
+}
+
+/** Keeps strangers away until a link has shown that `clusterId` is the mesh of this server's data. */
+interface MeshProof {
+  refusal(hello: Hello, publicKey: Uint8Array): Refusal | undefined
+  linkUp(remote: Link['remote']): void
+  /** Settles when what a link has shown is on disk. */
+  readonly recorded: Promise<void>
 }
 
 /** Rotated secrets and tokens, as the hello exchange needs them. */

@@ -133,7 +133,9 @@ export class LinkManager {
       refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
-      refusalByLineage: (hello, channel) => this.lineage?.refusal(hello, this.sentFeatures.get(channel)!),
+      refusalByLineage: (hello, channel) =>
+        options.unnamed?.refusal(hello, channel.remotePublicKey) ??
+        this.lineage?.refusal(hello, this.sentFeatures.get(channel)!),
       isTrusted: (hello, channel) => options.trust?.admits(hello, channel) ?? true,
       links: this.open,
     })
@@ -264,6 +266,7 @@ export class LinkManager {
     const { scheduler } = this.options.environment
     await Promise.all([this.listener?.close(), pause(scheduler, CLOSE_LINKS_MS, allEnded.signal)])
     await Promise.all(this.ways.relays.map(({ relay }) => relay.stop()))
+    await this.options.unnamed?.recorded
   }
 
   private connect(address: string, timeoutMs?: number): Promise<Channel> {
@@ -437,6 +440,7 @@ export class LinkManager {
     this.open.get(hello.serverId)?.close('replaced by a newer link')
     this.open.set(hello.serverId, link)
     this.lineage?.linkUp(hello)
+    this.options.unnamed?.linkUp(link.remote)
     this.processes.linkUp(link)
     this.refusals.linked(hello.serverId, hello.listenAddress, channel.remoteAddress)
     this.options.logger.info({ serverId: hello.serverId, address: channel.remoteAddress }, 'link up')

@@ -4,6 +4,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { swarmAddress } from '../../base/model/swarm-address.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
+import { checkClusterFile } from '../../durable/commit/cluster-file.js'
 import { HANDSHAKE_TIMEOUT_MS } from '../../mesh/link/link-manager-options.js'
 import { type AskOptions, askToJoin } from '../../mesh/trust/ask-to-join.js'
 import type { Welcome } from '../../mesh/trust/core/join-messages.js'
@@ -64,6 +65,7 @@ export async function redeemInvite(options: RedeemOptions): Promise<RedeemedOpti
   const [secretFile, keyFile] = [`${directory}/${SECRET_NAME}`, `${directory}/${SERVER_KEY_NAME}`]
   const letProcessEnd = environment.keepProcessAlive()
   try {
+    await checkClusterFile(disk, directory, clusterId)
     await disk.makeDirectory(directory)
     const before = await findSecrets(disk, secretFile)
     const { keyPair } = await loadServerKey(environment, keyFile)

@@ -10,6 +10,7 @@ import { BackendAdmission } from '../../mesh/membership/backend-admission.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import type { NodeConfig } from '../config/config.js'
 import type { Readiness } from '../lifecycle/readiness.js'
+import type { UnnamedDirectory } from '../lifecycle/unnamed-directory.js'
 import type { NodeEmitter } from '../node-events.js'
 
 export interface NodeBackendOptions {
@@ -19,6 +20,7 @@ export interface NodeBackendOptions {
   readonly gossip: GossipDriver
   readonly secret: Uint8Array
   readonly keyPair: KeyPair
+  readonly unnamed: UnnamedDirectory | undefined
   readonly directory: MemberDirectory
   readonly emitter: NodeEmitter
   readonly readiness: Readiness
@@ -50,6 +52,7 @@ export function createBackends(options: NodeBackendOptions): BackendDriver[] {
           secret,
           keys,
           admission: createAdmission(BACKEND_SCHEMES[place]!, options),
+          unnamed: options.unnamed,
           replicator: gossip.replicator,
           partitions: durableState.partitions.byName,
           isWritten: () => durableState.committer.isIdle,
