@@ -49,7 +49,7 @@ export interface MeshAuditorOptions
   > {
   readonly environment: Environment
   readonly serverId: string
-  readonly keeper: boolean
+  readonly isKeeper: () => boolean
   readonly durableState: DurableState
   readonly settlements: WithdrawalDrivers
   readonly duplicates: Pick<DuplicateWatch, 'list'>
@@ -124,7 +124,7 @@ export class MeshAuditor {
         durable: (partition, replica) =>
           options.gossip.replicator.acknowledgements.get(options.serverId, partition, replica),
         isMember: (server) => !options.view.hasDeparted(server),
-        copies: async () => (options.keeper ? durableState.ledger?.copies() : undefined),
+        copies: async () => (options.isKeeper() ? durableState.ledger?.copies() : undefined),
       }),
       linkTo: (server) => this.linkTo(server),
     })

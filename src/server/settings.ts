@@ -5,6 +5,7 @@ import { describeUnknown } from '../base/model/options.js'
 import type { Environment } from '../base/ports/environment.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
+import { PLANNED_KIND, type PlannedKind } from '../node/config/kinds.js'
 import { NODE_OPTIONS } from '../node/config/node-options.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
@@ -94,13 +95,13 @@ export function splitOptions<Player, Chunk, Rest extends Omit<NodeSettings, 'log
   return { game, rest }
 }
 
-/** The kind of a server whose options name no kind and no role. A founder has to vote. */
-export function kindFor(options: Partial<MeshNodeOptions>): Pick<MeshNodeOptions, 'kind'> {
+/** Beside named keepers, a game server whose options name no kind and no role is an ordinary one, unless it is the named founder. */
+export function kindFor(options: Partial<MeshNodeOptions>): PlannedKind {
   const { disposable, found, keeper, kind, observer, role, standingReport } = options
   const hasRole = [kind, role, keeper, standingReport, disposable, observer].some(
     (each) => each !== undefined,
   )
-  return hasRole ? {} : { kind: found ? 'keeper' : 'game' }
+  return hasRole ? {} : { [PLANNED_KIND]: found ? 'keeper' : 'game' }
 }
 
 /** A disposable server could log nobody in without take-over. @throws ConfigError */
@@ -119,8 +120,6 @@ export interface Settings {
   readonly saves: string
   /** What a production network would have, and this server lacks. */
   readonly lacks: readonly string[]
-  /** Whether the server is an ordinary one only because its settings name no kind and no role. */
-  readonly hasNoRole: boolean
 }
 
 /** Applies the variables, and fills in what a server needs to run alone. @throws ConfigError, DiskError */
@@ -143,23 +142,18 @@ export async function resolveSettings(
     )
   const isAlone = !hasPeers && !options.listen
   if (!isAlone) requireNames(options)
-  const {
-    clusterId = LOCAL_NAME,
-    found = !hasPeers,
-    serverId = LOCAL_NAME,
-    dataDir = `data/${serverId}`,
-  } = options
+  const { clusterId = LOCAL_NAME, serverId = LOCAL_NAME, dataDir = `data/${serverId}` } = options
   const hasSecret = options.secret !== undefined || options.secretFile !== undefined
   const secret = hasSecret ? {} : { secretFile: await localSecret(environment, dataDir) }
   const lacks = [
-    ...(isAlone ? ['three keepers, with a name, an address, peers and one secret file on each server'] : []),
+    ...(isAlone ? ['three servers, with a name, an address, peers and one secret file on each server'] : []),
     ...(isDatabase(saves)
       ? []
       : ['a database for the saves in SILO_MESH_SAVES, unless all servers share this machine']),
   ]
-  const node = { ...options, ...secret, clusterId, serverId, dataDir, found }
-  const implied = kindFor(node)
-  return { node: { ...node, ...implied }, saves, lacks, hasNoRole: implied.kind === 'game' }
+  const founding = hasPeers ? {} : { found: options.found ?? true }
+  const node = { ...options, ...secret, ...founding, clusterId, serverId, dataDir }
+  return { node: { ...node, ...kindFor(node) }, saves, lacks }
 }
 
 /** @throws ConfigError */

@@ -121,7 +121,7 @@ export class TestMesh implements AsyncDisposable {
         ...(options.secretFile === undefined && { secret: new Uint8Array(32) }),
         dataDir: '/data',
         ...(options.backend ? {} : { listen: { host: serverId, port: 0 }, peers }),
-        found: isFirst,
+        ...(isFirst && { found: true }),
         ...options,
         serverId,
         environment: { ...environment, ...this.ports, tuning: this.tuning },
@@ -138,7 +138,7 @@ export class TestMesh implements AsyncDisposable {
 
   /**
    * Starts a server as `startServer` of `silo-mesh/server` does, without its socket, log and signals. All servers of this mesh keep their
-   * saves in the same stores in memory, which outlive crashes. The first server is a keeper, and later ones are ordinary.
+   * saves in the same stores in memory, which outlive crashes.
    * @throws ConfigError, and as `start`
    */
   startServer<Player, Chunk = never>(
@@ -167,10 +167,10 @@ export class TestMesh implements AsyncDisposable {
       return linkedSaves(this.#saves.get(name)!, link, storeOptions)
     }
     const stores = storesIn({ defaultNames: FOLDERS, open }, game)
-    const isFounder = rest.found ?? (this.#servers.get(serverId)?.number ?? this.#servers.size) === 0
+    const isFirst = (this.#servers.get(serverId)?.number ?? this.#servers.size) === 0
     const ofNode = rest as TestNodeOptions
     requireTakeOver(game, ofNode)
-    const node = await this.start(serverId, { ...kindFor({ ...ofNode, found: isFounder }), ...ofNode })
+    const node = await this.start(serverId, { ...kindFor({ found: isFirst, ...ofNode }), ...ofNode })
     const server = this.#server(serverId)
     const { scheduler } = server
     const started = new GameServer(node, game, { ...stores, observer })

@@ -8,8 +8,10 @@ import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group
 import type { NodeId } from '../raft/types.js'
 import { RENAMES_KEY } from '../registry/keys.js'
 import { Founding } from './core/founding.js'
+import { type Obstacle, obstacleToFounding } from './core/founding-obstacles.js'
 import type { BackendAdvertisement, GroupAdvertisement } from './core/group-advertisement.js'
 import { HeardRetirements } from './core/heard-retirements.js'
+import type { Choice } from './core/nomination.js'
 import { membersOfOthers, type OtherMember, outlives } from './core/other-groups.js'
 import type { EndedGroups } from './ended-groups.js'
 import { GroupEnd } from './group-end.js'
@@ -33,6 +35,12 @@ export interface GroupGuardOptions {
   readonly backends?: () => BackendAdvertisement
   /** The options say that this server founds the group of its mesh when there is none. */
   readonly isFounder: boolean
+  /** Where the options name no founder, the servers choose one. */
+  readonly choice: {
+    /** How far this server's listed peers agree. Undefined if it takes no part. */
+    current(): Choice | undefined
+    nominate(nominee: NodeId): void
+  }
   /** This server may not write. */
   readonly observes?: boolean
   /** How long the founder waits after all have said that there is no group. */
@@ -60,8 +68,6 @@ const LOOK_EVERY_MS = 250
 /** A founder that is still waiting after this time logs which peers it is waiting for. */
 const WARN_AFTER_MS = 5_000
 
-/** Ends the problem of a founder that has yet to hear from some of its peers. */
-export const AWAITS_CONFIRMATION = 'must first confirm that none exists'
 /** How long two groups know of each other before one ends: their leaders have counted their members by then. */
 const PATIENCE_MS = 1_000
 const TIMEOUT_MS = 2_000
@@ -231,7 +237,7 @@ export class GroupGuard {
   /** A human-readable description of what is wrong with the strong group, or undefined. */
   get problem(): string | undefined {
     const groupId = this.options.disk.belongsTo
-    if (this.founding && groupId === '') return `no Raft group is founded yet: ${this.whyNotFounded()}`
+    if (this.hasToFound) return `no Raft group is founded yet: ${this.whyNotFounded().reason}`
     if (this.end.isLeaving)
       return `its Raft group ${groupId} has ended because another group in the mesh prevailed`
     const own = this.advertisement()
@@ -246,6 +252,25 @@ export class GroupGuard {
     if (others.length === 0) return undefined
     const servers = others.map((other) => `${other.serverId} (${other.groupId})`).join(', ')
     return `this mesh has two Raft groups: this server belongs to ${groupId}, and not ${servers}`
+  }
+
+  /** What an operator can do if `problem` says that no group is founded. Undefined if waiting is enough. */
+  get foundingRemedy(): string | undefined {
+    return this.hasToFound ? this.whyNotFounded().remedy : undefined
+  }
+
+  /** The reason and the remedy for a call that has failed for want of a group. */
+  get adviceWithoutGroup(): string {
+    const { reason, remedy = 'Try again in a few seconds.' } = this.whyNotFounded()
+    return `${reason}. ${remedy}`
+  }
+
+  /** Whether the mesh seems to need a founding. Any server but a named founder first gives its peers time to add it to their group. */
+  private get hasToFound(): boolean {
+    const { disk, environment, isFounder } = this.options
+    if (!this.founding || disk.belongsTo !== '') return false
+    const waitedMs = environment.clock.monotonicMs() - this.askingSinceMs
+    return isFounder || (waitedMs >= WARN_AFTER_MS && !this.knowsOfGroup && !disk.past.mayHaveBelonged)
   }
 
   /** Linked servers that belong to another strong group of this mesh: an error, which lasts a few seconds. */
@@ -268,9 +293,9 @@ export class GroupGuard {
   private look(): void {
     if (this.isOver) return
     this.timer = nextPoll(this.options.environment.scheduler, LOOK_EVERY_MS, () => this.look())
-    const { disk, isFounder, servers, strong } = this.options
+    const { disk, servers, strong } = this.options
     // This also applies after a group has ended or was lost, because no other server would found the next one.
-    const mayFound = isFounder && strong.home === FIRST_HOME
+    const mayFound = strong.home === FIRST_HOME
     if (mayFound && disk.belongsTo === '' && !this.end.isLeaving) this.founding ??= this.begin()
     if (this.founding) this.considerFounding(this.founding)
     if (disk.belongsTo === '') return
@@ -282,7 +307,7 @@ export class GroupGuard {
       return
     }
     this.lost.isLed()
-    this.members.update()
+    this.members.update(this.others.length > 0)
     this.raiseRevision()
     this.compare()
   }
@@ -329,7 +354,7 @@ export class GroupGuard {
       this.met = { groupId, sinceMs: nowMs }
       logger.error({ groupId, others }, 'this mesh has two Raft groups: one of them ends now')
     }
-    if (nowMs - this.met.sinceMs < PATIENCE_MS) return
+    if (nowMs - this.met.sinceMs < PATIENCE_MS || this.members.isUnderstated) return
     const own = this.advertisement()
     const greater = others
       .map(({ serverId }) => this.advertisements.get(serverId)!)
@@ -385,7 +410,8 @@ export class GroupGuard {
     }
     const nowMs = environment.clock.monotonicMs()
     const wasReady = founding.isReady
-    if (founding.isDue({ nowMs, advertisements: this.advertisements, unheard: this.unheard() })) {
+    const isChosen = this.takePartInChoice()
+    if (founding.isDue({ nowMs, advertisements: this.advertisements, unheard: this.unheard(), isChosen })) {
       this.founding = undefined
       strong.start(strong.replica, 'found')
       advertisementChanged()
@@ -393,8 +419,19 @@ export class GroupGuard {
     }
     if (founding.isReady !== wasReady) advertisementChanged()
     if (this.hasWarned || founding.isReady || nowMs - this.askingSinceMs < WARN_AFTER_MS) return
+    if (!this.hasToFound) return
     this.hasWarned = true
-    logger.warn({ reason: this.whyNotFounded() }, 'the Raft group is not founded yet')
+    logger.warn({ ...this.whyNotFounded() }, 'the Raft group is not founded yet')
+  }
+
+  /** Publishes this server's nominee, and returns whether it is the founder itself. */
+  private takePartInChoice(): boolean {
+    const { choice, isFounder, strong } = this.options
+    // A group that was heard of may go on out of reach.
+    const current = this.hasHeardOfGroup ? undefined : choice.current()
+    if (current?.kind !== 'nominated') return isFounder
+    choice.nominate(current.nominee)
+    return isFounder || (current.nominee === strong.replica && current.dissenters.length === 0)
   }
 
   private unheard(): string[] {
@@ -402,13 +439,15 @@ export class GroupGuard {
     return [...unlinkedPeers(), ...[...linkedServers()].filter((server) => !this.advertisements.has(server))]
   }
 
-  private whyNotFounded(): string {
-    const member = [...this.advertisements].find(([, { groupId }]) => groupId !== '')
-    if (member) return `${member[0]} already belongs to one, whose leader has yet to add this server`
-    const unheard = this.unheard()
-    if (unheard.length > 0) return `${unheard.join(', ')} ${AWAITS_CONFIRMATION}`
-    return this.hasAnyAdvertisement
-      ? 'all linked servers confirm that none exists, so it will be founded shortly'
-      : 'this server has run before, and no other server has reported yet whether there is one'
+  private whyNotFounded(): Obstacle {
+    const { choice, isFounder, strong } = this.options
+    return obstacleToFounding({
+      advertisements: this.advertisements,
+      unheard: this.unheard(),
+      hasHeardOfGroup: this.hasHeardOfGroup,
+      isNamed: isFounder,
+      choice: choice.current(),
+      self: strong.replica,
+    })
   }
 }

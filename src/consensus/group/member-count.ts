@@ -1,4 +1,5 @@
-import { GROUP_MEMBERS_KEY } from '../kv/group-keys.js'
+import { GROUP_MEMBERS_KEY, RETIREMENT_PREFIX } from '../kv/group-keys.js'
+import { ANCHOR_PREFIX, STORAGE_PREFIX } from '../registry/keys.js'
 import type { ServerView } from './membership-manager.js'
 import type { StrongGroup } from './strong-group.js'
 
@@ -7,6 +8,12 @@ const TIMEOUT_MS = 2_000
 /** The weight of a member with a disk, which exceeds that of all the memory-only members a group can have. */
 const WITH_DISK = 2 ** 16
 
+/** The weight of a group that is in use, which exceeds that of all the members it can have. */
+const IN_USE = 2 ** 30
+
+/** A group with an anchor, a definition or a retirement is in use, since its end would cost more than locks and counters. */
+const PREFIXES_OF_USE = [ANCHOR_PREFIX, STORAGE_PREFIX, RETIREMENT_PREFIX]
+
 /** Undefined before the first count. */
 export function countedMembers(store: Pick<StrongGroup, 'get'>): number | undefined {
   const stored = store.get(GROUP_MEMBERS_KEY)
@@ -14,8 +21,8 @@ export function countedMembers(store: Pick<StrongGroup, 'get'>): number | undefi
 }
 
 /**
- * How many members have ever held the entries of the group. Members with disks count most. The leader counts, and the
- * log of the group keeps the highest count.
+ * How many members have ever held the entries of the group. Members with disks count most, and a group that is in use
+ * outweighs any that is not. The leader counts, and the log of the group keeps the highest number of members.
  */
 export class MemberCount {
   private isWriting = false
@@ -30,18 +37,31 @@ export class MemberCount {
     return countedMembers(this.strong)
   }
 
-  /** Call periodically. The leader writes a new count when the group has grown. */
-  update(): void {
+  /** Whether the group has come into use since its last count, which therefore must not end it. */
+  get isUnderstated(): boolean {
+    return (this.known ?? 0) < IN_USE && this.isInUse
+  }
+
+  private get isInUse(): boolean {
+    return PREFIXES_OF_USE.some((prefix) => this.strong.list(prefix, { limit: 1 }).length > 0)
+  }
+
+  /**
+   * Call periodically. The leader writes a new count when the group has grown, or has come into use or out of it. The count
+   * does not fall in sight of a rival, which may be ending because of it.
+   */
+  update(hasRival: boolean): void {
     const raft = this.strong.status()?.raft
     if (this.isWriting || !raft?.committedInTerm) return
     const onDisk = new Set(this.servers().flatMap((server) => (server.memoryOnly ? [] : [server.replica])))
     const holders = raft.members.filter(({ match }) => match > 0)
-    const count = holders.reduce((sum, { node }) => sum + (onDisk.has(node) ? WITH_DISK : 1), 0)
+    const members = holders.reduce((sum, { node }) => sum + (onDisk.has(node) ? WITH_DISK : 1), 0)
     const { known } = this
-    if (known === undefined || count > known) this.write(count)
+    const count = Math.max(members, (known ?? 0) % IN_USE) + (this.isInUse ? IN_USE : 0)
+    if (known === undefined || count > known || (count < known && !hasRival)) this.write(count)
   }
 
-  /** Uses a compare-and-set so that the count never falls, since two successive leaders may be counting at once. */
+  /** Uses a compare-and-set so that no member is forgotten, since two successive leaders may be counting at once. */
   private write(count: number): void {
     const operand = this.strong.get(GROUP_MEMBERS_KEY)?.modRevision ?? 0
     this.isWriting = true

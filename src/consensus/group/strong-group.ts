@@ -48,6 +48,8 @@ export interface StrongGroupOptions extends RaftTimings {
   readonly servers: () => readonly ServerView[]
   /** The servers at which this one may follow the log while it is no member, best first. */
   readonly feeders?: () => readonly string[]
+  /** Why this server has never had a group, and the remedy. */
+  readonly whyNoGroup?: () => string | undefined
   readonly onLeaderChange: (leader: NodeId | undefined) => void
   /** Overrides the driver's default message, window and log sizes. */
   readonly sizes?: Partial<RaftSizes>
@@ -67,11 +69,8 @@ export type GroupEntry =
 /** How often the leader looks after the membership. */
 const MEMBERSHIP_INTERVAL_MS = 250
 const GROUP_ID_BYTES = 16
-const NO_GROUP =
-  'nothing was done, because this server belongs to no Raft group. Check that the founder is running and reachable. Only in a new mesh, start ' +
-  'exactly one server with the option `found: true` (the command `init` sets it). It founds the group only once all of its `peers` have answered'
-const NO_GROUP_ANY_MORE =
-  'nothing was done, because this server belongs to no Raft group any more. `silo-mesh doctor` says how it gets one'
+const NO_GROUP = 'nothing was done, because this server belongs to no Raft group'
+const SEE_DOCTOR = '`silo-mesh doctor` says how it gets one'
 
 /** The messages of a leader that a server without a group treats as an invitation to join. */
 const INVITATIONS: ReadonlySet<RaftMessageType> = new Set<RaftMessageType>([
@@ -100,10 +99,12 @@ export class StrongGroup extends LoggedStore implements RaftOwner {
   constructor(private readonly options: StrongGroupOptions) {
     super(options.environment, options.serverId)
     const { serverId, links, maxVoters, voterGraceMs } = options
-    this.client.explainTimeout = () =>
-      options.disk.belongsTo === ''
-        ? new NoQuorumError(options.disk.past.mayHaveBelonged ? NO_GROUP_ANY_MORE : NO_GROUP)
-        : undefined
+    this.client.explainTimeout = () => {
+      if (options.disk.belongsTo !== '') return undefined
+      if (options.disk.past.mayHaveBelonged) return new NoQuorumError(`${NO_GROUP} any more. ${SEE_DOCTOR}`)
+      const why = options.whyNoGroup?.()
+      return new NoQuorumError(why ? `${NO_GROUP} yet: ${why}` : `${NO_GROUP} yet. ${SEE_DOCTOR}`)
+    }
     this.transport = new RaftTransport(serverId, links)
     this.manager = new MembershipManager({ maxVoters, voterGraceMs })
     this.rejected = new RejectedMessages(options.logger, options.environment.clock)

@@ -1,7 +1,7 @@
 /**
  * What a group says of itself, in its own strong keys.
  *
- *     group/members      most members that the group has had (see `MemberCount`), as decimal text
+ *     group/members      most members that the group has had, and whether it is in use (see `MemberCount`), as decimal text
  *     group/ended        id of the group that goes on instead; from then on this one executes nothing
  *     group/home         the home of these keys, after the first move: see consensus/home/core/home.ts
  *     group/moved        the next home and its mover; from then on this one executes nothing

@@ -50,6 +50,9 @@ const FETCH_MS = 1_000
  */
 const RETURN_MS = { keeper: 1_500, other: 200 } as const
 
+/** Keepers that are told to stop within this time of each other keep their rights, which would otherwise pile up on the last. */
+const TOGETHER_MS = 1_000
+
 /** A server that sheds its rights keeps making new ones. It pauses this long between two passes, and longer after a long pass. */
 const SHEDDING_REST = { ms: 2_000, timesPass: 3 } as const
 
@@ -62,7 +65,7 @@ export interface NodeHandOverOptions {
 }
 
 export interface KeepersOptions extends WithdrawalDriversOptions {
-  readonly isKeeper: boolean
+  readonly isKeeper: () => boolean
   readonly preloadOnTake: boolean
   readonly withdrawals: (partition: Partition) => WithdrawalDriver
   /** Whether any other member is a keeper, reachable or not. */
@@ -72,7 +75,7 @@ export interface KeepersOptions extends WithdrawalDriversOptions {
   readonly isLinked: () => boolean
   /** Whether this server's disk is in such a state that it should preload nothing. */
   readonly shunsRights: () => boolean
-  /** Tells the mesh whether this keeper refuses further rights. */
+  /** Tells the mesh whether this server, if it is a keeper, refuses further rights. */
   readonly announce: (isHandingOver: boolean) => void
 }
 
@@ -90,6 +93,9 @@ export class Keepers {
   /** The hand-overs that are under way or have succeeded. While there is any, this server acts as no keeper. */
   private handOvers = 0
   private preloadsOnTake = 0
+  /** When this keeper said that it stops, if another could then have taken its rights. */
+  private stopAnnouncedMs: number | undefined
+  private stopsWithOthers = false
   private shedding: AbortController | undefined
 
   constructor(private readonly options: KeepersOptions) {
@@ -114,15 +120,42 @@ export class Keepers {
     return canGiveRights() && keepers(partitions.get(SHARED_PARTITION)!).length > 0
   }
 
+  /** Tells the other keepers that this one is about to stop, so that none which stops too gives it further rights. */
+  announceStop(): void {
+    const { areKnown, canGiveRights, canWrite, environment, isKeeper } = this.options
+    if (this.isStopAnnounced || !isKeeper() || !areKnown() || !canWrite() || !canGiveRights()) return
+    if (this.canReceive) this.stopAnnouncedMs = environment.clock.monotonicMs()
+    this.beginHandOver()
+  }
+
+  get isStopAnnounced(): boolean {
+    return this.stopAnnouncedMs !== undefined
+  }
+
+  /** Gives the other keepers a moment to announce their own stops. This one still lends meanwhile. */
+  async awaitOtherStops(): Promise<void> {
+    const { environment } = this.options
+    if (this.stopAnnouncedMs === undefined || !(await this.hasRightsToGive())) return
+    const restMs = this.stopAnnouncedMs + TOGETHER_MS - environment.clock.monotonicMs()
+    this.stopsWithOthers = await holdsWithin(environment, () => !this.canReceive, Math.max(0, restMs))
+  }
+
+  private async hasRightsToGive(): Promise<boolean> {
+    const handOver = this.createHandOver({ isCancelled: () => false })
+    for (const partition of this.options.partitions.values())
+      if (await handOver.hasSpareRights(partition)) return true
+    return false
+  }
+
   /** Hands over what five seconds allow. It must be called after the last withdrawal. */
   async handOverAtStop(): Promise<void> {
     const { areKnown, canGiveRights, environment, hasOtherHosts, isKeeper, isLinked, partitions } =
       this.options
-    if (areKnown() && canGiveRights())
+    if (areKnown() && canGiveRights() && !this.stopsWithOthers)
       await holdsWithin(
         environment,
         () => this.canReceive || !isLinked(),
-        RETURN_MS[isKeeper ? 'keeper' : 'other'],
+        RETURN_MS[isKeeper() ? 'keeper' : 'other'],
       )
     const handOver = this.createHandOver({ isCancelled: () => !this.canReceive })
     if (this.canReceive) {
@@ -301,19 +334,19 @@ export class Keepers {
       : canGiveRights()
         ? 'no keeper is running that hosts them and acknowledges writes'
         : 'it has yet to hear from its peers, or its disk refuses writes'
-    // In a mesh that does without keepers, every stop is like this.
-    logger[areKnown() || isKeeper ? 'warn' : 'info'](
+    // In a mesh that does without keepers every stop is like this, and so is that of a whole mesh.
+    logger[(areKnown() || isKeeper()) && !this.stopsWithOthers ? 'warn' : 'info'](
       { partition: name },
       `this server stops with its rights, because ${cause}. Their items stay out of reach until it returns`,
     )
   }
 
   private beginHandOver(): void {
-    if (++this.handOvers === 1 && this.options.isKeeper) this.options.announce(true)
+    if (++this.handOvers === 1) this.options.announce(true)
   }
 
   private endHandOver(): void {
-    if (--this.handOvers === 0 && this.options.isKeeper && !this.isStopped) this.options.announce(false)
+    if (--this.handOvers === 0 && !this.isStopped) this.options.announce(false)
   }
 
   private createHandOver(absence: Omit<Absence, 'spare' | 'isAnnounced'>): HandOver {
@@ -324,7 +357,7 @@ export class Keepers {
       receivers: keepers,
       absence: {
         ...absence,
-        isAnnounced: isKeeper,
+        isAnnounced: isKeeper(),
         spare: (partition, entry) => this.spare(partition, entry),
       },
     })
@@ -367,7 +400,7 @@ export class Keepers {
     const ports: IdleRightsPorts = {
       keepers: () => keepers(partition).filter((keeper) => !this.watch.isSilent(serverOfReplica(keeper))),
       acknowledges: (keeper) => this.watch.confirm(serverOfReplica(keeper)),
-      isKeeper: () => isKeeper && this.handOvers === 0,
+      isKeeper: () => isKeeper() && this.handOvers === 0,
       // The game's own writes come first when the journal is behind.
       mayGrant: () => this.mayMoveRights(partition) && knowsNames() && partition.own.closedCount === 0,
       spare: (entry) => this.spare(partition, entry),

@@ -3,6 +3,7 @@ import {
   expectBoolean,
   expectBytesOf,
   expectString,
+  expectTuple,
   expectUint,
 } from '../../base/codec/expect.js'
 import type { WireValue } from '../../base/codec/wire-value.js'
@@ -10,8 +11,10 @@ import { FrameError } from '../../base/model/errors.js'
 import { incarnationOfReplica, type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import type { Logger } from '../../base/model/logger.js'
 import { intern } from '../../base/util/intern.js'
+import { CANDIDACIES, type Candidacy } from '../../consensus/group/core/nomination.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { isUpTo } from '../../state/model/fold.js'
+import { MAX_REPLICA_LENGTH } from '../../state/model/limits.js'
 import type { CellRow, EntryRow } from '../../state/model/rows.js'
 import type { Partition, ReplicaState } from '../../state/partition/partition.js'
 import { ADMISSIONS, type Admission } from '../gossip/core/quorum.js'
@@ -51,6 +54,12 @@ export interface MemberRecord {
   readonly handsOverInStart?: number
   /** It may leave a standing report when it stops. */
   readonly usesStandingReports?: boolean
+  /** Its options leave it to the mesh whether it keeps rights, so it is no named keeper. */
+  readonly isUnplanned?: boolean
+  /** Undefined if the server takes no part in the choice of a founder. */
+  readonly candidacy?: Candidacy | undefined
+  /** The replica that it accepts as the founder of the Raft group. */
+  readonly nominee?: ReplicaId | undefined
   /** The silence after which a disposable server has asked to be retired. */
   readonly retireAfterMs?: number | undefined
 }
@@ -73,18 +82,37 @@ export function memberToValue(record: MemberRecord): ObjectValue {
   const { declinesVote = false, hub, keeper, protocolVersion, secretGeneration = 0, settings } = record
   const later: WireValue[] =
     protocolVersion === undefined ? [] : [protocolVersion, hub ?? null, secretGeneration]
-  const { admission = 'admitted', handsOverInStart, retireAfterMs, usesStandingReports = false } = record
+  const { admission = 'admitted', handsOverInStart, retireAfterMs } = record
   const handingOver = keeper && handsOverInStart !== undefined ? [handsOverInStart] : []
   const absence = retireAfterMs === undefined ? [] : [retireAfterMs]
-  const last =
-    usesStandingReports || absence.length > 0
-      ? [handingOver[0] ?? 0, usesStandingReports, ...absence]
-      : handingOver
+  const traits = traitsToValue(record)
+  const last = traits || absence.length > 0 ? [handingOver[0] ?? 0, traits, ...absence] : handingOver
   const passing = admission !== 'admitted' || last.length > 0 ? [admission, ...last] : []
   if (keeper || declinesVote || passing.length > 0)
     later.push(settings ?? DEFAULT_SETTINGS, keeper ?? null, declinesVote, ...passing)
   else if (settings !== undefined) later.push(settings)
   return [0, replica, address, [...worlds], version, publicKey, memoryOnly, departed, startedMs, ...later]
+}
+
+/**
+ * Version 1.0.0 takes any field after this one for the mark of a disposable server, and any value of this one but true for false.
+ * Later fields therefore stand in a list in its place.
+ */
+function traitsToValue(record: MemberRecord): WireValue {
+  const { candidacy, isUnplanned = false, nominee, usesStandingReports = false } = record
+  if (usesStandingReports || (candidacy === undefined && !isUnplanned)) return usesStandingReports
+  return [isUnplanned, candidacy ?? null, nominee ?? null]
+}
+
+/** @throws FrameError */
+function traitsFromValue(value: WireValue | undefined): Partial<MemberRecord> {
+  if (!Array.isArray(value)) return value === true ? { usesStandingReports: true } : {}
+  const [isUnplanned, candidacy, nominee] = expectTuple(value, 3, 'member.traits')
+  return {
+    isUnplanned: expectBoolean(isUnplanned, 'member.is_unplanned'),
+    candidacy: CANDIDACIES.find((known) => known === candidacy),
+    ...(nominee !== null && { nominee: intern(expectString(nominee, MAX_REPLICA_LENGTH, 'member.nominee')) }),
+  }
 }
 
 /** @throws FrameError */
@@ -114,7 +142,7 @@ export function memberFromValue(value: readonly WireValue[]): MemberRecord {
     }),
     ...(value.length > 15 && { admission: ADMISSIONS.find((known) => known === value[15]) ?? 'admitted' }),
     ...(value.length > 16 && { handsOverInStart: expectUint(value[16], 'member.hands_over_in_start') }),
-    ...(value[17] === true && { usesStandingReports: true }),
+    ...traitsFromValue(value[17]),
     ...(value.length > 18 && { retireAfterMs: expectUint(value[18], 'member.retire_after_ms') }),
   }
 }
@@ -154,6 +182,13 @@ export class MemberDirectory {
 
   keepers(): ReadonlyMap<string, MemberRecord> {
     return this.presentKeepers
+  }
+
+  /** Whether the options of another member make it a keeper, running or not. */
+  hasNamedKeeperBesides(self: string): boolean {
+    for (const [server, { isUnplanned }] of this.presentKeepers)
+      if (server !== self && !isUnplanned) return true
+    return false
   }
 
   /** Whether the server has announced itself and has not departed. */

@@ -1,4 +1,6 @@
+import type { ReplicaId } from '../../base/model/identity.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
+import type { Candidacy } from '../../consensus/group/core/nomination.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import type { WriteGroup } from '../../durable/commit/write-group.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -20,7 +22,12 @@ export interface PresenceOptions {
   readonly hub: HubWish | undefined
   readonly secretGeneration: () => number
   readonly settings: MemberRecord['settings']
-  readonly keeper: boolean
+  readonly keeper: boolean | undefined
+  /** Whether this server keeps rights and may vote, whatever `keeper` and `role` say, while the mesh has no named keeper. */
+  readonly isUnplanned: boolean
+  /** Whether this server has a copy of its mesh, without which it may not know of the named keepers. */
+  readonly hasLoaded: () => boolean
+  readonly candidacy: () => Candidacy | undefined
   readonly isNewReplica: boolean
   /** How far this server is admitted at its start. */
   readonly admission: Admission
@@ -53,6 +60,9 @@ export class Presence {
   private hasAnnouncedDeparture = false
   private isCellDue = false
   private keeperState: KeeperState = 'keeping'
+  /** Whether this server keeps rights and may vote for want of a named keeper. Undefined before the start. */
+  private isAmongEquals: boolean | undefined
+  private nominee: ReplicaId | undefined
   admission: Admission
 
   constructor(private readonly options: PresenceOptions) {
@@ -66,6 +76,7 @@ export class Presence {
    */
   start(): void {
     const { directory, durableState, serverId } = this.options
+    this.isAmongEquals = this.areAllEqual()
     this.isCellDue = this.options.isNewReplica && durableState.committer.numberingHeld
     if (this.isCellDue) directory.announced(serverId, this.record(false))
     else this.announce()
@@ -95,6 +106,35 @@ export class Presence {
     if (journalStatus === 'ok' && !committer.numberingHeld) this.announce(this.hasAnnouncedDeparture)
   }
 
+  get isKeeper(): boolean {
+    return this.isAmongEquals === true || this.options.keeper === true
+  }
+
+  /** Takes up or gives up the roles of a keeper and a voter, once the first keeper is named or the last named one has gone. */
+  membersChanged(): void {
+    if (this.isAmongEquals === undefined || this.isAmongEquals === this.areAllEqual()) return
+    this.isAmongEquals = !this.isAmongEquals
+    this.changedUnlessDue()
+  }
+
+  /** Tells the others whom this server accepts as the founder of the Raft group. */
+  nominate(nominee: ReplicaId): void {
+    if (nominee === this.nominee) return
+    this.nominee = nominee
+    this.changedUnlessDue()
+  }
+
+  private areAllEqual(): boolean {
+    const { directory, hasLoaded, isUnplanned, serverId } = this.options
+    return isUnplanned && hasLoaded() && !directory.hasNamedKeeperBesides(serverId)
+  }
+
+  /** A cell that is still due will have the change. */
+  private changedUnlessDue(): void {
+    if (this.isCellDue) this.options.directory.announced(this.options.serverId, this.record(false))
+    else this.changed()
+  }
+
   private record(departed: boolean): MemberRecord {
     const { address, dataDir, durableState, publicKey } = this.options
     return {
@@ -110,10 +150,13 @@ export class Presence {
       hub: this.options.hub,
       secretGeneration: this.options.secretGeneration(),
       settings: this.options.settings,
-      keeper: this.options.keeper ? this.keeperState : undefined,
+      keeper: this.isKeeper ? this.keeperState : undefined,
+      isUnplanned: this.options.isUnplanned,
+      candidacy: this.options.candidacy(),
+      nominee: this.nominee,
       ...(this.keeperState === 'handing-over' && { handsOverInStart: durableState.incarnation.starts }),
       admission: this.admission,
-      declinesVote: this.options.role === 'member',
+      declinesVote: this.options.role === 'member' && !this.isAmongEquals,
       usesStandingReports: this.options.usesStandingReports(),
       retireAfterMs: this.options.disposable ? this.options.retireAfterMs : undefined,
     }
@@ -149,7 +192,7 @@ export class Presence {
   /** Tells the others whether this keeper refuses further rights. */
   setHandingOver(isHandingOver: boolean): void {
     this.keeperState = isHandingOver ? 'handing-over' : 'keeping'
-    if (this.options.durableState.journalStatus === 'ok') this.announce()
+    if (this.isKeeper && this.options.durableState.journalStatus === 'ok') this.announce()
   }
 
   stop(): void {

@@ -153,6 +153,18 @@ export class Overlay {
     return peers.filter((address) => !isHeardAt(address) && !isHeard(this.aliases.get(address) ?? ''))
   }
 
+  /** The server at a configured address: the one that has answered there, or else the only running member that advertises it. */
+  serverAt(address: string): string | undefined {
+    const { directory, gossip, links, serverId } = this.options
+    if (address === links.listenAddress) return serverId
+    const answered = links.serverAt(address) ?? this.aliases.get(address)
+    if (answered !== undefined) return answered
+    const advertisers = [...directory.members()].filter(
+      ([server, record]) => record.address === address && gossip.membership.isHeard(server),
+    )
+    return advertisers.length === 1 ? advertisers[0]![0] : undefined
+  }
+
   /** The configured addresses that a server with tiers still dials. */
   private awaitedPeers(): readonly string[] {
     if (!this.hasTiers) return this.options.peers

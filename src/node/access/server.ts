@@ -21,7 +21,6 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Waits for a bounded time until the server is ready. @throws NotRunningError, BackendUnreachableError */
   awaitFirstLoad(): Promise<void>
   isStopping(): boolean
-  isVoter(): boolean
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
   awaitDatabase(ping: (signal: AbortSignal) => Promise<unknown>): void
   /** Has a store compared with those of the other servers, even before its first login. */
@@ -40,8 +39,6 @@ export function serverAccess(node: MeshNode): ServerAccess {
     retired: core.returned.signal,
     awaitFirstLoad: () => awaitFirstLoad(core),
     isStopping: () => core.stopping !== undefined,
-    isVoter: () =>
-      core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitDatabase: (ping) => void awaitDatabase(core, ping),
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {

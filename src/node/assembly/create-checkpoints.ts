@@ -207,7 +207,7 @@ function storeParts(core: NodeCore): Pick<SaveParts, 'admission' | 'stores'> {
     logger: config.logger,
     store: registry.parts.store,
     clusterId: config.clusterId,
-    expectsGroup: () => core.groups.hasHeardOfGroup || config.found !== false,
+    expectsGroup: () => core.groups.hasHeardOfGroup || Boolean(config.found),
     isNew: core.start.hasNeverLoaded,
     isRehearsal: isRehearsal(config),
     replica: () => durableState.incarnation.replica,

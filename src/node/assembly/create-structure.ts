@@ -1,7 +1,7 @@
 import type { BackendDriver } from '../../backends/driver/backend-driver.js'
 import { STORE_KEY } from '../../backends/driver/core/epoch-record.js'
 import { ConfigError } from '../../base/model/errors.js'
-import { serverOfReplica } from '../../base/model/identity.js'
+import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
 import { committedState } from '../../consensus/group/committed-state.js'
 import { EndedGroups } from '../../consensus/group/ended-groups.js'
 import { GroupGuard } from '../../consensus/group/group-guard.js'
@@ -39,6 +39,7 @@ import type { EntryRow } from '../../state/model/rows.js'
 import type { Partition } from '../../state/partition/partition.js'
 import type { NodeConfig } from '../config/config.js'
 import { advertiseBackends } from './create-backend.js'
+import { createFounderChoice } from './create-founder-choice.js'
 import type { NodeParts } from './node-parts.js'
 
 export interface StructureOptions extends NodeParts {
@@ -56,6 +57,8 @@ export interface StructureOptions extends NodeParts {
   readonly directory: MemberDirectory
   /** Servers besides the configured peers that may exist but have not answered yet. */
   readonly awaitedPeers: () => readonly string[]
+  /** Tells the others whom this server accepts as the founder of the strong group. */
+  readonly nominate: (nominee: ReplicaId) => void
   readonly backends: readonly BackendDriver[]
   readonly state: SharedState
   readonly consistency: Consistency
@@ -114,6 +117,7 @@ export function createStructure(options: StructureOptions): Structure {
     hasRunBefore: () => durableState.incarnation.starts > 1,
     servers: () => view.serverViews(strong.members, overlay.seats()),
     feeders: () => overlay.feeders(),
+    whyNoGroup: (): string | undefined => groups.adviceWithoutGroup,
     onLeaderChange: (leader) =>
       emitter.emit('leader', { serverId: leader === undefined ? undefined : serverOfReplica(leader) }),
   })
@@ -156,7 +160,7 @@ export function createStructure(options: StructureOptions): Structure {
     dataDir: config.dataDir,
     describe: describeEntry,
   })
-  const groups = new GroupGuard({
+  const groups: GroupGuard = new GroupGuard({
     environment,
     logger,
     serverId,
@@ -164,7 +168,8 @@ export function createStructure(options: StructureOptions): Structure {
     strong,
     store,
     ...(backends.length > 0 && { backends: () => advertiseBackends(backends) }),
-    isFounder: config.found !== undefined && config.found !== false,
+    isFounder: Boolean(config.found),
+    choice: createFounderChoice(options),
     observes: config.observer,
     graceMs: config.rejoinGraceMs,
     linkedServers: () => [...links.links.keys()].filter((server) => !view.isObserver(server)),

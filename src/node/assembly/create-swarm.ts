@@ -75,7 +75,7 @@ export class NodeSwarm {
    */
   firstPeers(): readonly string[] {
     const { config, durableState } = this.options
-    const mayBeAlone = config.found !== false || durableState.raftDisk.belongsTo !== ''
+    const mayBeAlone = Boolean(config.found) || durableState.raftDisk.belongsTo !== ''
     return mayBeAlone ? [] : this.awaited()
   }
 }

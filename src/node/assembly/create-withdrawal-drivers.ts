@@ -21,7 +21,7 @@ export function createWithdrawalDrivers(parts: NodeParts, presence: Presence): W
 export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, presence: Presence): Keepers {
   const keepers = new Keepers({
     ...driverOptions(parts, presence),
-    isKeeper: parts.config.keeper,
+    isKeeper: () => presence.isKeeper,
     preloadOnTake: parts.config.preloadOnTake,
     withdrawals: (partition) => drivers.of(partition),
     areKnown: () => parts.view.hasOtherKeepers(),

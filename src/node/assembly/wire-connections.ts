@@ -6,6 +6,7 @@ import { STRANDED } from '../../mesh/membership/core/start-kind.js'
 import { Joining } from '../../mesh/membership/joining.js'
 import { Presence } from '../../mesh/membership/presence.js'
 import { Overlay } from '../../mesh/overlay/overlay.js'
+import { candidacyOf } from '../config/candidacy.js'
 import { describeSkew, findSettingSkews, summarizeSettings } from '../config/mesh-settings.js'
 import { isOffline } from '../lifecycle/offline-network.js'
 import type { NodeCore } from '../node-core.js'
@@ -95,6 +96,8 @@ export function buildPresence(core: NodeCore, opened: OpenParts): Presence {
       : summarizeSettings(config),
     isNewReplica: core.start.isNewReplica,
     admission: config.observer ? 'admitted' : core.start.admission,
+    hasLoaded: () => core.hasLoaded,
+    candidacy: () => candidacyOf(config, durableState.raftDisk),
     onAnnounced: () => core.worldLoads.announced(),
     decidesAlone: () => core.strong.decidesAlone,
     usesStandingReports: () => core.standingReport.isAnnounced,
@@ -129,6 +132,7 @@ export function updateReachable(core: NodeCore): void {
     gossip.linkTo(server) !== undefined && !gossip.membership.isSilent(server)
   const has = (replica: ReplicaId) => view.isCurrent(replica) && answers(serverOfReplica(replica))
   core.settlements.setReachable({ has })
+  core.presence.membersChanged()
   core.keepers.membersChanged()
   core.lineSender?.membersChanged()
   core.worldLoads.check()

@@ -47,6 +47,7 @@ export function buildStructure(core: NodeCore, parts: NodeParts): Structure {
     overlay: core.overlay,
     directory,
     awaitedPeers: () => core.swarm.awaited(),
+    nominate: (nominee) => core.presence.nominate(nominee),
     backends,
     state: core.state,
     consistency: core.consistency,
@@ -66,6 +67,7 @@ export function buildAuditor(core: NodeCore): MeshAuditor {
   const { config, duplicates, durableState, environment, gossip, groups, settlements, view } = core
   return new MeshAuditor({
     ...config,
+    isKeeper: () => core.presence.isKeeper,
     vocabulary: core.vocabulary,
     duplicates,
     environment,

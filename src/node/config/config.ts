@@ -11,7 +11,7 @@ import type { ConflictResolver } from '../../items/withdrawals/core/resolver.js'
 import { MIN_SECRET_BYTES } from '../../mesh/link/link-manager-options.js'
 import type { HubWish } from '../../mesh/overlay/core/ranking.js'
 import { type BackendSettings, checkBackend, isBackend } from './backend-settings.js'
-import { rolesOfKind, type ServerKind } from './kinds.js'
+import { isUnplanned, PLANNED_KIND, type PlannedKind, rolesOfKind, type ServerKind } from './kinds.js'
 import { LEDGER_OPTIONS, NODE_OPTIONS } from './node-options.js'
 import { type Config, readOptions } from './option-table.js'
 
@@ -35,7 +35,10 @@ export interface MeshNodeOptions {
   readonly keyFile?: string
   /** True on a server that has joined with an observer's token: it refuses writes, as its peers would. Default false. */
   readonly observer?: boolean
-  /** Sets `role`, `keeper`, `standingReport` and `disposable` for one of the usual kinds of server. */
+  /**
+   * Sets `role`, `keeper`, `standingReport` and `disposable` for one of the usual kinds of server. By default, a server with a
+   * `dataDir` keeps rights and may vote, for as long as no server of its mesh is named a keeper.
+   */
   readonly kind?: ServerKind
   /**
    * A 'member' does not vote in the strong group, so its absence never costs the majority. Use it for servers that are
@@ -43,8 +46,8 @@ export interface MeshNodeOptions {
    */
   readonly role?: 'voter' | 'member'
   /**
-   * Makes this server hold the rights to idle items, so that they can be taken while other servers are away. Give it to
-   * two or more servers that stay up. It needs a `dataDir`. Default false.
+   * Whether this server holds the rights to idle items, so that they can be taken while other servers are away. It needs a
+   * `dataDir`. By default every lasting server does that may vote, unless this option or `kind` names another one.
    */
   readonly keeper?: boolean
   /**
@@ -126,7 +129,7 @@ export interface MeshNodeOptions {
   readonly secondBackend?: Backend | BackendSettings
   /**
    * Where anchors, transfers, renames and locks are stored: in the 'backend', or in a Raft group of the servers
-   * ('mesh'), which one server must found. All servers must agree. The default is 'backend' for a server that has
+   * ('mesh'). All servers must agree. The default is 'backend' for a server that has
    * only a backend, and 'mesh' for one without; a server with both links and a backend must choose. After
    * `home.move` the journal records the location and this option is ignored.
    */
@@ -175,8 +178,10 @@ export interface MeshNodeOptions {
   /** How long published events and expired shared state are kept; default 3,600,000 (one hour). */
   readonly retentionMs?: number
   /**
-   * Set to true on the one server that founds the mesh's strong (Raft) group; the others join automatically. It is
-   * safe to pass at every start, because a server that already belongs to a group stays in it. A server that has
+   * Names this server the founder of the mesh's strong (Raft) group, which the others join automatically. Servers that share a
+   * list of `peers` need no such name, because they agree on a founder. False keeps this server from being chosen.
+   *
+   * True is safe to pass at every start, because a server that already belongs to a group stays in it. A server that has
    * lost its journal, or has `peers`, founds a group only when all peers report that none exists. 'without-asking'
    * skips that check, and is meant for a single manual start.
    */
@@ -322,6 +327,8 @@ export type CheckedOptions = Omit<
   readonly strongKeys: 'backend' | 'mesh'
   /** What to tell the operator about options that are doubtful or without effect. */
   readonly warnings: readonly string[]
+  /** Whether the server keeps rights and may vote while its mesh has no named keeper. `keeper` and `role` apply once it has one. */
+  readonly isUnplanned: boolean
   /** Whether the data directory has the mark of a server that was restored without its mesh. */
   readonly isRestoredAlone?: boolean
 }
@@ -333,7 +340,7 @@ export type NodeConfig = Omit<CheckedOptions, 'backend' | 'secondBackend'> & {
 }
 
 /** Checks options and fills in defaults. @throws ConfigError that names the field. */
-export function checkOptions(options: MeshNodeOptions): CheckedOptions {
+export function checkOptions(options: MeshNodeOptions & PlannedKind): CheckedOptions {
   const { environment: _, ...given } = readOptions(NODE_OPTIONS, options)
   const durability = given.durability ?? (given.dataDir === undefined ? 'memory' : 'group')
   const strongKeys = placeOfKeys(given)
@@ -341,11 +348,13 @@ export function checkOptions(options: MeshNodeOptions): CheckedOptions {
     given.logger === silentLogger
       ? silentLogger
       : guardLogger(given.logger, (message) => withDataDir(message, given.dataDir))
-  const implied = rolesOfKind(given.kind, options) ?? (given.disposable && ({ role: 'member' } as const))
+  const kind = given.kind ?? options[PLANNED_KIND]
+  const implied = rolesOfKind(kind, options) ?? (given.disposable && ({ role: 'member' } as const))
+  const roles = { ...implied, isUnplanned: isUnplanned(options) }
   const advertise = given.listen && given.advertise
   const warnings = addressWarnings(given)
   const ledger = ledgerOf(given)
-  const config = { ...given, ...implied, advertise, durability, ledger, strongKeys, logger, warnings }
+  const config = { ...given, ...roles, advertise, durability, ledger, strongKeys, logger, warnings }
   const worlds = checkNames(config)
   checkTogether(config)
   requirePlaceForData(given)

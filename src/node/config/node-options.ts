@@ -202,7 +202,7 @@ export const NODE_OPTIONS = {
     schema: v.picklist(['keeper', 'game', 'occasional', 'disposable']),
     inFile: true,
     meaning:
-      "sets the next four options: 'keeper' for a server that stays up, 'game' for an ordinary one, 'occasional' for one that is often off, and 'disposable' for one that may vanish with its disk",
+      "sets the next four options: 'keeper' for a server that stays up, 'game' for an ordinary one, 'occasional' for one that is often off, and 'disposable' for one that may vanish with its disk; without it, a lasting server keeps rights and may vote while no other is named a keeper",
   },
   role: {
     schema: v.picklist(['voter', 'member']),
@@ -213,9 +213,9 @@ export const NODE_OPTIONS = {
   },
   keeper: {
     schema: v.boolean(),
-    default: false,
     inFile: true,
-    meaning: 'true on two or more servers that stay up; the others give them the rights to idle items',
+    meaning:
+      'true on two or more servers that stay up, which then get the rights to idle items; without it on any, all lasting servers that may vote share them',
   },
   standingReport: {
     schema: v.boolean(),
@@ -418,9 +418,9 @@ export const NODE_OPTIONS = {
   },
   found: {
     schema: v.union([v.boolean(), v.literal('without-asking')]),
-    default: false,
+    inFile: true,
     meaning:
-      "true on the one server that founds the mesh's Raft group, once no peer knows of one; 'without-asking': at once",
+      "true on the one server that founds the mesh's Raft group, once no peer knows of one; 'without-asking': at once; false: never; without it, servers that share their peers agree on a founder",
   },
   ephemeral: {
     schema: v.boolean(),

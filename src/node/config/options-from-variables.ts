@@ -11,7 +11,6 @@ const OPTIONS = {
   ...NODE_OPTIONS,
   dataDir: { ...NODE_OPTIONS.dataDir, inFile: true },
   keyFile: { ...NODE_OPTIONS.keyFile, inFile: true },
-  found: { ...NODE_OPTIONS.found, inFile: true },
 } as const
 
 /**

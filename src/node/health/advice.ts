@@ -12,7 +12,11 @@ export interface Advice {
 
 const MAX_GROUPS_NAMED = 10
 const SET_KEEPERS =
-  'Set `keeper: true` on two or more servers that stay up, so that a server which stops leaves its rights with them. A Java game sets keeper=true in silo-mesh.properties.'
+  'Run two or more keepers, so that a server which stops leaves its rights with them. If no server is named a keeper, every lasting one without a kind is one. Otherwise set `keeper: true`, which is keeper=true in the silo-mesh.properties of a Java game.'
+
+/** Servers without a kind all may vote, so too many that are off cost the majority. */
+export const SPARE_VOTES =
+  "Give the kind 'game' (SILO_MESH_KIND=game) to each server that is often off, so that it gives up its vote at its next start."
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',
@@ -115,8 +119,7 @@ function adviseMembers({ raft, servers }: HealthFacts): Advice | undefined {
   return {
     topic: 'members',
     message: `with ${names(stopped)} stopped, the Raft group ${danger}`,
-    remedy:
-      "Set `role: 'member'` on servers that are often off or are thrown away, so that they have no vote.",
+    remedy: SPARE_VOTES,
   }
 }
 

@@ -1,7 +1,6 @@
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
-import { AWAITS_CONFIRMATION } from '../../consensus/group/group-guard.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
@@ -17,6 +16,7 @@ import {
   LONG_ABSENCE_MS,
   refusalsOf,
 } from './absences.js'
+import { SPARE_VOTES } from './advice.js'
 import { checkJournal, checkSpace } from './disk-checks.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 import { checkHubLoad, checkLedgerCopies } from './large-meshes.js'
@@ -194,11 +194,12 @@ export const CHECKS = {
       `${explained ?? `Bring back ${names(absent)}.`} Deposits continue meanwhile. So do withdrawals, except of older items on a server that has restarted alone.` +
         (explained
           ? ''
-          : ` If they are gone for good, see ${voters ? '`silo-mesh raft recover --help`' : '`silo-mesh members retire --help`'}.`),
+          : ` If they are gone for good, see ${voters ? '`silo-mesh raft recover --help`' : '`silo-mesh members retire --help`'}.`) +
+        (voters && !explained && absent.some(isStopped) ? ` ${SPARE_VOTES}` : ''),
     )
   },
 
-  *strong_group({ raft, servers, status }) {
+  *strong_group({ foundingRemedy, raft, servers, status }) {
     if (status.strongStopped !== undefined)
       yield failure(
         `this server's member of the Raft group has stopped: ${status.strongStopped}`,
@@ -211,9 +212,8 @@ export const CHECKS = {
           ? 'See `silo-mesh raft peers` and `silo-mesh home show`.'
           : servers.some(isAway)
             ? 'Bring back the absent servers, which may have the group. Its leader then adds this server.'
-            : status.strongProblem.endsWith(AWAITS_CONFIRMATION)
-              ? 'Start the other keepers, because a founder waits for all of its `peers`. If they run already, check those addresses, and whether a link is refused.'
-              : 'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.',
+            : (foundingRemedy ??
+              'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.'),
       )
     else if (raft && raft.peers.length > 0 && raft.leader === undefined) {
       const voters = raft.peers.filter(({ voter }) => voter)

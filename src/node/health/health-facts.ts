@@ -35,6 +35,8 @@ export interface HealthFacts {
   readonly writesRefused: string | undefined
   /** Whether this server knows that it was retired. */
   readonly isRetired?: boolean
+  /** What to do if the status says that no Raft group is founded yet. */
+  readonly foundingRemedy?: string | undefined
   /** Whether this server loads nothing until its standing report is deleted. */
   readonly awaitsMajority?: boolean
   /** Why the mesh would not retire this server although it is disposable. */

@@ -102,6 +102,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   const { settlements, startupCheck, overlay, transfers, garbageCollector } = core
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
+  if (core.keepers.isStopAnnounced && !keepRights) await core.keepers.awaitOtherStops()
   if (awaitsNumbering(core)) await untilNumbering(core)
   if (core.duplicates.isSettling) await core.duplicates.settle()
   const isForGood =

@@ -77,6 +77,7 @@ export class Monitor {
       status: statusOf(core),
       writesRefused: core.membershipError?.message,
       isRetired: core.returned.error !== undefined,
+      foundingRemedy: core.groups.foundingRemedy,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
       orphanedWorlds: core.readiness.reached ? core.disposable?.orphanedWorlds() : undefined,

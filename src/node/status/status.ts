@@ -199,6 +199,7 @@ interface NodeFacts {
   readonly config: NodeConfig
   readonly durableState: DurableState
   readonly groups: GroupGuard
+  readonly isKeeper: boolean
   readonly strongProblem: string | undefined
   readonly secondBackend: RelayStatus | undefined
   readonly standing: ServerStanding
@@ -220,10 +221,10 @@ interface NodeFacts {
 }
 
 export function describeNode(given: NodeFacts): NodeStatus {
-  const { config, durableState, groups, partitions, ...facts } = given
+  const { config, durableState, groups, isKeeper, partitions, ...facts } = given
   const { serverId, clusterId, durability } = config
   const { committer, incarnation, journalStatus } = durableState
-  const ledgerCopies = config.keeper ? durableState.ledger?.copiesStatus : undefined
+  const ledgerCopies = isKeeper ? durableState.ledger?.copiesStatus : undefined
   return jsonSafe({
     serverId,
     clusterId,
@@ -265,6 +266,7 @@ export function statusOf(core: NodeCore): NodeStatus {
     config,
     durableState,
     groups,
+    isKeeper: core.presence.isKeeper,
     strongProblem: core.home.problem ?? groups.problem,
     standing: core.readiness.standing,
     copying: core.gossip.copier.progress,

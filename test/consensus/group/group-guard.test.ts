@@ -24,6 +24,7 @@ function guarding(
     },
     get: (key: string) =>
       key === GROUP_MEMBERS_KEY ? { value: Buffer.from('65536'), modRevision: 1 } : undefined,
+    list: () => [],
     revision: 1,
     transact: async ({ success }: StrongTransaction) => {
       for (const operation of success)
@@ -46,6 +47,7 @@ function guarding(
     strong,
     store: strong,
     isFounder: false,
+    choice: { current: () => undefined },
     servers: () => [{ serverId: 'hub' }],
     otherServers: () => ['hub', 'leader'],
     isHeard,

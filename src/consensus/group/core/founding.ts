@@ -7,6 +7,8 @@ export interface FoundingView {
   readonly advertisements: ReadonlyMap<string, GroupAdvertisement>
   /** Linked servers that have not said yet whether they belong to a group, and configured addresses without a link. */
   readonly unheard: readonly string[]
+  /** Whether the options name this server the founder, or all of its listed peers have nominated it. */
+  readonly isChosen: boolean
 }
 
 export interface FoundingOptions {
@@ -20,28 +22,30 @@ export interface FoundingOptions {
 }
 
 /**
- * Decides when a server whose options say `found: true`, and whose journal knows of no group, founds one. A server that
+ * Decides when a chosen founder whose journal knows of no group founds one. A server that
  * has lost its journal has the same options as one that never ran. So it asks first: every configured peer, and
  * every server that has dialled in, must say that it belongs to no group. Pure.
  */
 export class Founding {
-  private readySinceMs: number | undefined
+  private deniedSinceMs: number | undefined
+  private isChosen = false
 
   constructor(private readonly options: FoundingOptions) {}
 
   /** Whether to found the group now. Not to be called once this server belongs to a group. */
-  isDue({ nowMs, advertisements, unheard }: FoundingView): boolean {
+  isDue({ nowMs, advertisements, isChosen, unheard }: FoundingView): boolean {
+    this.isChosen = isChosen
     const { graceMs, mayHaveBelonged } = this.options
-    if (advertisements.size === 0 && unheard.length === 0 && !mayHaveBelonged) return true
-    const isReady =
+    if (advertisements.size === 0 && unheard.length === 0 && !mayHaveBelonged) return isChosen
+    const isDenied =
       advertisements.size > 0 && unheard.length === 0 && [...advertisements.values()].every(isWithoutGroup)
-    this.readySinceMs = isReady ? (this.readySinceMs ?? nowMs) : undefined
-    return isReady && nowMs - this.readySinceMs! >= graceMs && !this.isOthersTurn(advertisements)
+    this.deniedSinceMs = isDenied ? (this.deniedSinceMs ?? nowMs) : undefined
+    return this.isReady && nowMs - this.deniedSinceMs! >= graceMs && !this.isOthersTurn(advertisements)
   }
 
-  /** Whether every peer has reported that it belongs to no group. */
+  /** Whether this server is chosen, and every peer has reported that it belongs to no group. */
   get isReady(): boolean {
-    return this.readySinceMs !== undefined
+    return this.isChosen && this.deniedSinceMs !== undefined
   }
 
   /** Of several servers that are ready to found, the one with the lowest name does. */

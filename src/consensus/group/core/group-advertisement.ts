@@ -12,8 +12,8 @@ export interface GroupAdvertisement {
   /** '' while it belongs to none. */
   readonly groupId: string
   /**
-   * The group's highest weighted member count so far: 65,536 for each member with a disk and 1 for any other.
-   * Undefined until the first count.
+   * The group's highest weighted member count so far: 65,536 for each member with a disk and 1 for any other, and
+   * 2³⁰ more while the group is in use. Undefined until the first count.
    */
   readonly members: number | undefined
   /** The group has a leader as far as this server knows. */

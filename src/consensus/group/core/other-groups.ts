@@ -22,10 +22,10 @@ export function membersOfOthers(
 }
 
 /**
- * Whether `group` prevails when it meets `other`. The group that has had more members with disks wins. Ties are
- * broken by the number of members without disks, and then by the lower id.
+ * Whether `group` prevails when it meets `other`. A group that is in use wins over one that is not. Ties are broken by the
+ * number of members that it has had with disks, then by those without, and then by the lower id.
  *
- * Each group records its count in its own log, where the count only grows, and ends through a log entry that is
+ * Each group records its count in its own log, where the count only grows while it knows of a rival, and ends through a log entry that is
  * conditional on the count that was compared. Two groups therefore never both end, however late they learn of each
  * other, and one of any set of groups survives.
  */

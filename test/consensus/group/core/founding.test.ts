@@ -28,6 +28,7 @@ const view = (
   nowMs,
   advertisements: new Map(Object.entries(advertisements)),
   unheard,
+  isChosen: true,
 })
 
 t.test('a server that never ran before, without peers, founds at once', async (t) => {
