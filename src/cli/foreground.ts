@@ -82,7 +82,7 @@ export async function runInForeground(
   }
 }
 
-/** Starts the node. Only the first start after `init` founds the strong group, even if that start is interrupted. */
+/** Starts the node. Without peers, the first start after `init` founds the strong group, even if that start is interrupted. */
 async function startNode(
   { environment: { disk } }: CommandContext,
   dataDir: string,
@@ -92,6 +92,11 @@ async function startNode(
   // A mesh that does not exist yet cannot depend on a misread secret, so only here is that refused.
   const doubt = await doubtAboutSecret(disk, options.secretFile!)
   if (doubt && !(await hasData(disk, dataDir))) throw new ConfigError(doubt)
+  // Each of the peers may have had its own `init`, so they have to agree on the founder.
+  if (options.peers?.length) {
+    await consumeFounding(disk, dataDir)
+    return MeshNode.start(options)
+  }
   // If an earlier start founded the group but died before removing the marker, nothing is founded again.
   const node = await MeshNode.start({ ...options, found: 'without-asking' })
   founded(node)

@@ -4,8 +4,8 @@ import { readTextFile, writeTextFile } from '../base/util/text-file.js'
 import type { MeshNode } from '../node/mesh-node.js'
 
 /**
- * A file that `init` leaves next to the config: the first start of this directory founds the strong group of the mesh.
- * It goes once the founding is certainly on disk, and is never made again, so no mesh is founded twice.
+ * A file that `init` leaves next to the config: the first start of this directory founds the strong group of the mesh,
+ * unless it has peers. It goes once the founding is certainly on disk, and is never made again, so no mesh is founded twice.
  */
 export const FOUNDING_NAME = 'founding'
 const MAX_FOUNDING_BYTES = 4096

@@ -33,7 +33,7 @@ import java.util.concurrent.Executor;
  * client is disconnected as soon as it has no open session.
  */
 public final class EmbeddedNode implements AutoCloseable {
-    /** In place of an invite, this founds a new mesh. Exactly one server of a mesh uses it. */
+    /** In place of an invite, this founds a new mesh. At most one server of a mesh uses it. */
     public static final String FOUND = "found";
 
     /** Longer than a supervised node takes to give up on its own stop. */
@@ -77,7 +77,7 @@ public final class EmbeddedNode implements AutoCloseable {
      *
      * @param folder a folder for this node alone, which gets its settings, its data and the unpacked runtime
      * @param invite a token from {@link #invite()}, or {@link #FOUND}; once the folder belongs to a mesh, another
-     *     one only causes a warning
+     *     one only causes a warning. It may be empty if the settings have {@code peers} and {@code secret_file}
      * @param defaults settings that the owner can override in {@code silo-mesh.properties}, such as {@code server}
      * @throws SiloMeshException if the node cannot start or the mesh refuses it, with the cause and the remedy
      */
@@ -263,16 +263,18 @@ public final class EmbeddedNode implements AutoCloseable {
             data.protectSecrets();
             launchOnceFree();
         } else if (invite.equalsIgnoreCase(FOUND)) {
-            String cluster = settings.values().getOrDefault("cluster", "games");
-            outputOf(run(List.of("init", "--cluster", cluster, "--server", server, "--listen", "127.0.0.1:0")), "CONFIG_INVALID");
+            init(server);
             data.recordInvite(invite);
-            Workers.LOG.log(Level.WARNING, "this server founds the new mesh " + cluster + "; all others need an invite."
+            Workers.LOG.log(Level.WARNING, "this server founds the new mesh " + cluster() + "; all others need an invite."
                     + " If it has only lost its data, stop it before players join, delete " + data.directory()
                     + ", run `release " + server + "` on another server, and give an invite from there");
             launchOnceFree();
+        } else if (invite.isEmpty() && settings.values().keySet().containsAll(List.of("peers", "secret_file"))) {
+            init(server);
+            launchOnceFree();
         } else if (invite.isEmpty()) {
-            throw SiloMeshException.refused(
-                    "CONFIG_INVALID", folder + " belongs to no mesh yet: give an invite, or \"found\" on the first server");
+            throw SiloMeshException.refused("CONFIG_INVALID", folder + " belongs to no mesh yet: give an invite, or \"found\" on"
+                    + " the first server, or set the same peers and secret_file in the " + NodeSettings.FILE + " of every server");
         } else {
             // A variable keeps the token out of the process list.
             launch(List.of("join", "--server", server), Map.of("SILO_MESH_TOKEN", invite));
@@ -280,6 +282,14 @@ public final class EmbeddedNode implements AutoCloseable {
             settings.checkNames(config());
         }
         startSupervisor();
+    }
+
+    private String cluster() {
+        return settings.values().getOrDefault("cluster", "games");
+    }
+
+    private void init(String server) throws IOException, InterruptedException {
+        outputOf(run(List.of("init", "--cluster", cluster(), "--server", server, "--listen", "127.0.0.1:0")), "CONFIG_INVALID");
     }
 
     /** The node of a game that was killed a moment ago may still be stopping. */

@@ -43,13 +43,17 @@ record NodeSettings(Map<String, String> values) {
             #listen=0.0.0.0:7001
             #advertise=ws://example.org:7001
             #
+            # Servers that share these two need no invite. A relative path begins in the folder data.
+            #peers=ws://one.example.org:7001,ws://two.example.org:7001,ws://three.example.org:7001
+            #secret_file=../mesh.key
+            #
             # If true, the node asks whether this folder was moved or copied before it changes its data in a new place.
             #confirm_moves=true
             #
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
             #only_copy=true
             #
-            # Set this on two or more servers that stay up, such as lobbies, so that a stop of another puts no items out of reach.
+            # All servers share the rights to idle items. Set this on three that stay up, if only those should hold them.
             #keeper=true
             #
             # Set this on a server that is often off or thrown away, so that the others never need its vote.
