@@ -17,6 +17,7 @@ import { eventsDelivered } from './events-delivered.js'
 import { fewIncarnations } from './few-incarnations.js'
 import { foldsComplete } from './folds-complete.js'
 import { forgottenForGood } from './forgotten-for-good.js'
+import { foundedOnce } from './founded-once.js'
 import { grantsAskedFor } from './grants-asked-for.js'
 import { grantsKept } from './grants-kept.js'
 import { insertionsWithheld } from './insertions-withheld.js'
@@ -85,6 +86,7 @@ export const ALL_CHECKERS: readonly CreateChecker[] = [
   soundMembers,
   oneLeaderPerTerm,
   oneGroup,
+  foundedOnce,
   keptVotes,
   majorityThere,
   equalLogs,

@@ -31,7 +31,7 @@ export function oneGroup(run: Run): Checker {
   const belongs = new Map<number, number>()
   const ends = new GroupEnds(run)
   const belonged = new Set<number>()
-  const { durability, founder, names, peers } = run.options
+  const { durability, founder, names, peers, selfFounding } = run.options
   run.probes.on('memberStarted', ({ entry, member }) => {
     const server = names.indexOf(serverOfReplica(member))
     // A server without peers and without a disk cannot know that there is a group.
@@ -39,7 +39,9 @@ export function oneGroup(run: Run): Checker {
     // Without peers it can only ask those who dial it, and they may be as new as it is (docs/internals/consensus.md).
     const isMisled = peers[server]?.length === 0 && hearsOnlyNewcomers(run, server)
     const hasOther = [...belongs].some(([other, atUs]) => other !== server && run.nowUs - atUs > LIMIT_US)
-    if (entry === 'found' && server === founder && canKnow && !isMisled && hasOther)
+    // founded-once.ts judges the servers that choose their founder.
+    const isNamed = server === founder && !selfFounding
+    if (entry === 'found' && isNamed && canKnow && !isMisled && hasOther)
       run.fail('RAFT-18', `s${server} founds a group although there is one`, server)
   })
   return {

@@ -207,6 +207,11 @@ export const EXPECTED = {
     retirement: 'must occur',
     'retirement beside a stopped server': 'must occur',
   },
+  'self-founding': {
+    'chosen from overlapping lists': 'must occur',
+    'founder named': 'must occur',
+    'founder wiped': 'must occur',
+  },
   factory: {
     'consumer blocked': 'must occur',
     'consumer dead': 'must occur',

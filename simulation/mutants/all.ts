@@ -14,6 +14,7 @@ import { disposableMutants } from './disposables.js'
 import { dormancyMutants } from './dormancy.js'
 import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
+import { everythingMutants } from './everything.js'
 import { expiryMutants } from './expiry.js'
 import { foldMutants } from './folds.js'
 import { founderMutants } from './founders.js'
@@ -98,4 +99,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...worldMutants,
   ...trustMutants,
   ...backendMutants,
+  ...everythingMutants,
 ]

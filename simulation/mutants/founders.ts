@@ -1,7 +1,10 @@
 import { Founding } from '../../src/consensus/group/core/founding.js'
+import type { Choice } from '../../src/consensus/group/core/nomination.js'
 import { EndedGroups } from '../../src/consensus/group/ended-groups.js'
-import { GroupGuard } from '../../src/consensus/group/group-guard.js'
+import { GroupGuard, type GroupGuardOptions } from '../../src/consensus/group/group-guard.js'
+import { MemberCount } from '../../src/consensus/group/member-count.js'
 import { MembershipManager } from '../../src/consensus/group/membership-manager.js'
+import { override } from '../override.js'
 import type { Mutant } from './mutant.js'
 
 const workload = 'founders'
@@ -114,6 +117,71 @@ const demotesTooMany: Mutant = {
   },
 }
 
+/** Lets every server see the choice of a founder through this distortion. */
+function misjudging(name: string, distort: (choice: Choice, self: string) => Choice): Mutant {
+  type Choosing = { readonly options: GroupGuardOptions; takePartInChoice(): boolean }
+  return {
+    name,
+    invariant: 'RAFT-18',
+    withinSeeds: 20,
+    workload: 'self-founding',
+    apply(run) {
+      run.override(GroupGuard.prototype as unknown as Choosing, 'takePartInChoice', (original) => {
+        return function (this: Choosing) {
+          const { choice, strong } = this.options
+          const restore = override(choice, 'current', (current) => () => {
+            const found = current()
+            return found && distort(found, strong.replica)
+          })
+          const isChosen = original.call(this)
+          restore()
+          return isChosen
+        }
+      })
+    },
+  }
+}
+
+const dissentIsIgnored = misjudging('a-candidate-founds-although-a-peer-nominates-another', (choice) =>
+  choice.kind === 'nominated' ? { ...choice, dissenters: [] } : choice,
+)
+
+const needsNoWitness = misjudging('a-server-that-lists-only-itself-founds', (choice, self) =>
+  choice.kind === 'no-witness' ? { kind: 'nominated', nominee: self, dissenters: [] } : choice,
+)
+
+/** Each side of a split then chooses among the servers that it reaches. */
+const silenceIsConsent: Mutant = {
+  name: 'a-silent-peer-agrees-to-any-founder',
+  invariant: 'RAFT-18',
+  withinSeeds: 20,
+  workload: 'self-founding',
+  apply(run) {
+    run.override(Founding.prototype, 'isDue', (original) => {
+      return function (this: Founding, view) {
+        const isChosen = view.isChosen || view.unheard.length > 0
+        return original.call(this, {
+          ...view,
+          isChosen: isChosen && view.advertisements.size > 0,
+          unheard: [],
+        })
+      }
+    })
+  },
+}
+
+const sizeAloneDecides: Mutant = {
+  name: 'a-group-in-use-yields-to-a-larger-one',
+  invariant: 'RAFT-18',
+  withinSeeds: 8,
+  workload: 'self-founding',
+  apply(run) {
+    const original = Object.getOwnPropertyDescriptor(MemberCount.prototype, 'isInUse')!
+    Object.defineProperty(MemberCount.prototype, 'isInUse', { get: () => false })
+    run.atCleanUp(() => Object.defineProperty(MemberCount.prototype, 'isInUse', original))
+  },
+}
+
 export const founderMutants: readonly Mutant[] = [
   founderDoesNotAsk,
   neitherGroupEnds,
@@ -122,4 +190,8 @@ export const founderMutants: readonly Mutant[] = [
   forgetfulVoter,
   twoSteps,
   demotesTooMany,
+  dissentIsIgnored,
+  needsNoWitness,
+  silenceIsConsent,
+  sizeAloneDecides,
 ]

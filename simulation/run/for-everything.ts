@@ -1,17 +1,21 @@
 import type { SeededRandom } from '../../src/base/util/seeded-random.js'
-import type { ServerKind } from '../../src/node/config/kinds.js'
 import { drawFaultRates, drawFaults } from '../faults/draw-faults.js'
+import { drawSettings } from './draw-settings.js'
 import { forDeals } from './for-deals.js'
 import { MOVING_WORLD } from './for-worlds.js'
 import type { RunOptions } from './options.js'
+import { withLostDisk } from './with-lost-disk.js'
+import { withSickDisks } from './with-sick-disks.js'
 
 /** A calm follows the storm, and a seed has to stay cheap. */
 const STORM_MS = { least: 6_000, most: 16_000 } as const
-const OCCASIONAL_SHARE = 0.3
+const DORMANCY_SHARE = 0.3
+const SICK_SHARE = 0.1
+const LOST_SHARE = 0.2
 
 /** Draws the servers and the storm anew, because the other steps of a shape fit themselves to those. */
 export function withSmallMesh(options: RunOptions, random: SeededRandom): RunOptions {
-  const names = Array.from({ length: random.pick([3, 3, 4, 5, 5]) }, (_, number) => `s${number}`)
+  const names = Array.from({ length: random.pick([2, 3, 3, 3, 3, 4, 5, 5, 5]) }, (_, number) => `s${number}`)
   const safetyMs = random.integer(STORM_MS.least, STORM_MS.most)
   const rates = drawFaultRates(random.fork('rates'))
   const ofEach = <Value>(values: readonly Value[]) =>
@@ -44,20 +48,13 @@ export function forEverything(options: RunOptions, random: SeededRandom): RunOpt
     operationsPerSecond: random.pick([2, 5]),
     items: random.pick([1, 2, 5]),
     batchShare: 0,
+    // Packing costs a fifth of a run's time.
+    dormancy: random.chance(DORMANCY_SHARE) ? options.dormancy : undefined,
   }
 }
 
-/** One keeper or three, of which the first founds the mesh. */
-function drawSettings(all: readonly number[], random: SeededRandom): Partial<RunOptions> {
-  const keepers = all.slice(0, random.pick([1, 3, 3]))
-  const kindOf = (server: number): ServerKind => {
-    if (keepers.includes(server)) return 'keeper'
-    return random.chance(OCCASIONAL_SHARE) ? 'occasional' : 'game'
-  }
-  return {
-    kinds: all.map(kindOf),
-    keepers,
-    nonVoters: all.slice(keepers.length),
-    peers: all.map((server) => keepers.filter((keeper) => keeper !== server)),
-  }
+/** Some seeds have the faults of the suffixes `+sick` and `+lost` without being asked. */
+export function withDiskFaults(options: RunOptions, random: SeededRandom): RunOptions {
+  const drawn = random.chance(SICK_SHARE) ? withSickDisks(options, random.fork('sick')) : options
+  return random.chance(LOST_SHARE) ? withLostDisk(drawn, random.fork('lost')) : drawn
 }

@@ -63,10 +63,11 @@ function ledgerOf(options: RunOptions, server: number): Partial<MeshNodeOptions>
 
 /** How it reaches the other servers. */
 function connections({ cluster, options, store }: Run, server: number): Partial<MeshNodeOptions> {
-  const { names, peers, store: shared } = options
+  const { names, peers, spellings, store: shared } = options
+  const listed = spellings?.[server] ?? peers[server]!.map((peer) => ({ peer, isOther: false }))
   const links = {
     listen: { host: names[server]!, port: PORT },
-    peers: peers[server]!.map((peer) => `ws://${names[peer]}:${PORT}`),
+    peers: listed.map(({ isOther, peer }) => `ws://${names[peer]}:${PORT}${isOther ? '/' : ''}`),
   }
   if (!shared || !store) return links
   const backend = store.backendOf(server, cluster.servers[server]!.machine.process!)

@@ -11,6 +11,7 @@ import type { Fault } from '../faults/fault.js'
 import { drawDisk, drawNetwork } from './draw-hardware.js'
 import { drawStrangeOffsets } from './expiry-options.js'
 import type { SharedStore } from './for-backends.js'
+import type { PeerLists } from './for-self-founding.js'
 import { HUNTS } from './hunts.js'
 import { drawOptingOut } from './opting-out.js'
 import { drawResolvers, type ResolverChoice } from './resolvers.js'
@@ -58,6 +59,8 @@ export interface RunOptions {
   readonly durability: readonly DurabilityChoice[]
   /** Servers each one dials: indices into `names`. */
   readonly peers: readonly (readonly number[])[]
+  /** The addresses in each of those lists, if some are spelled otherwise than their servers advertise them. */
+  readonly spellings?: readonly (readonly { readonly peer: number; readonly isOther: boolean }[])[]
   /** The servers start within this time, so that some join a mesh that runs already. */
   readonly startSpreadMs: number
   readonly safetyMs: number
@@ -137,6 +140,8 @@ export interface RunOptions {
   readonly store?: SharedStore
   /** The server that founds the strong group; undefined: there is none. */
   readonly founder?: number
+  /** If this is set, no server has `found`, and `founder` says only that the mesh is to have a group. */
+  readonly selfFounding?: PeerLists
   /** The last server runs nothing at first, and later a copy of this server's disk. */
   readonly copyOf?: number
   /** The last so many servers come and go while anything may fail, and are gone at the end. */

@@ -286,7 +286,7 @@ export class Run {
   }
 
   /**
-   * One server founds the strong group, and its program says so at every start. Until the group has answered it may
+   * Unless the servers choose, one founds the strong group, and its program says so at every start. Until the group has answered it may
    * found without having asked, as the first start after `silo-mesh init` does.
    */
   #start(server: number, generation: number, options: MeshNodeOptions): Promise<MeshNode> {
@@ -298,6 +298,8 @@ export class Run {
     const isRecovered = this.groupWrites.recoveries.delete(server)
     const startNode = this.options.kinds ? startAsServer : (given: MeshNodeOptions) => MeshNode.start(given)
     const start = isRecovered ? startRecovered : startNode
+    if (this.options.selfFounding)
+      return start(server === this.groupWrites.namedFounder ? { ...options, found: true } : options)
     const { founder, founderAsks = false, secondFounder } = this.options
     if (server !== founder && server !== secondFounder) return start({ ...options, found: false })
     // A server whose disk is copied returns as a later incarnation, which belongs to no group yet.

@@ -9,7 +9,7 @@ import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
 import { forBackends, forDistant, forMoves } from './for-backends.js'
 import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
-import { forEverything, withSmallMesh } from './for-everything.js'
+import { forEverything, withDiskFaults, withSmallMesh } from './for-everything.js'
 import { FACTORY_SERVERS, forFactory } from './for-factory.js'
 import { forFounders } from './for-founders.js'
 import { forFreeing } from './for-freeing.js'
@@ -18,6 +18,7 @@ import { forIds } from './for-ids.js'
 import { forJoins, JOINS_SERVERS } from './for-joins.js'
 import { forMembership, MEMBERSHIP_SERVERS } from './for-membership.js'
 import { forRollbacks } from './for-rollbacks.js'
+import { forSelfFounding, SELF_FOUNDING_SERVERS } from './for-self-founding.js'
 import { forStorageMod, STORAGE_MOD_SERVERS } from './for-storage-mod.js'
 import { drawLedgers, forWithdrawals } from './for-withdrawals.js'
 import { forCrossings, forWorldHunt, forWorlds } from './for-worlds.js'
@@ -92,7 +93,13 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   distant: { servers: 3, adjust: steps(withoutForgetting, using('backends', forDistant)) },
   engines: ofSaves,
   everything: {
-    adjust: steps(using('mesh', withSmallMesh), forSaves, strong, using('everything', forEverything)),
+    adjust: steps(
+      using('mesh', withSmallMesh),
+      forSaves,
+      strong,
+      using('everything', forEverything),
+      using('disks', withDiskFaults),
+    ),
   },
   expiry: { adjust: using('expiry', forExpiry) },
   factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
@@ -131,6 +138,7 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   retries: { adjust: withoutForgetting },
   rollbacks: { adjust: steps(withoutForgetting, strong, forRollbacks) },
   saves: ofSaves,
+  'self-founding': { servers: SELF_FOUNDING_SERVERS, adjust: using('self-founding', forSelfFounding) },
   'storage-mod': {
     servers: STORAGE_MOD_SERVERS,
     adjust: steps(withoutForgetting, strong, using('storage-mod', forStorageMod)),

@@ -17,6 +17,8 @@ export class GroupWrites {
   readonly lostFiles: string[] = []
   /** Servers whose operator recovers the group at their next start. */
   readonly recoveries = new Set<number>()
+  /** The server that an operator has given `found: true`, because the mesh could not choose its founder. */
+  namedFounder: number | undefined
   /** Whether an operator has recovered the group on a server that lacked changes of anchors or transfers. */
   areSomeGivenUp = false
 }

@@ -51,6 +51,7 @@ import { retiredIds } from './retired-ids.js'
 import { retries } from './retries.js'
 import { rollbacks } from './rollbacks.js'
 import { saves, takeOvers } from './saves.js'
+import { selfFounding } from './self-founding.js'
 import { snapshotHunt } from './snapshot-hunt.js'
 import { storageMod } from './storage-mod/storage-mod.js'
 import { strong } from './strong.js'
@@ -103,6 +104,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     lostDiskHunt,
     lockHunt,
     founders,
+    selfFounding,
     copyHunt,
     alteredCells,
     alone,

@@ -26,12 +26,7 @@ const REFUSALS = new Set(['NO_QUORUM', 'OUTCOME_UNKNOWN', 'OVERLOADED', 'NOT_RUN
 export const founders: Workload = {
   name: 'founders',
   begin(run) {
-    const random = run.cluster.kernel.random.fork('workload-founders')
-    const { safetyMs } = run.options
-    for (let atMs = 0, number = 0; atMs < safetyMs; atMs += WRITE_EVERY_MS, number++) {
-      const server = random.pick(run.cluster.servers)
-      run.cluster.after(atMs, () => run.cluster.within(server, (node) => write(run, server, node, number)))
-    }
+    writeThroughout(run, run.cluster.kernel.random.fork('workload-founders'))
     new FounderHunt(run, 'founders').begin()
   },
   /**
@@ -65,6 +60,15 @@ export const founders: Workload = {
       })
     }
   },
+}
+
+/** All servers write through whatever strong group they are in, while anything may fail. */
+export function writeThroughout(run: Run, random: SeededRandom): void {
+  const { safetyMs } = run.options
+  for (let atMs = 0, number = 0; atMs < safetyMs; atMs += WRITE_EVERY_MS, number++) {
+    const server = random.pick(run.cluster.servers)
+    run.cluster.after(atMs, () => run.cluster.within(server, (node) => write(run, server, node, number)))
+  }
 }
 
 function fail(run: Run, { number }: Server<MeshNode>, invariant: string, detail: string): void {

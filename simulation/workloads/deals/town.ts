@@ -95,7 +95,8 @@ export class Town implements Plan {
   }
 
   switchServer(player: string): void {
-    this.homes.set(player, this.random.pick(this.openHosts.filter((host) => host !== this.homes.get(player))))
+    const others = this.openHosts.filter((host) => host !== this.homes.get(player))
+    if (others.length > 0) this.homes.set(player, this.random.pick(others))
   }
 
   /** Sends the players and chunks of a server to the other hosts, until the town is populated again. */

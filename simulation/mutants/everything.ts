@@ -1,0 +1,47 @@
+import { Founding } from '../../src/consensus/group/core/founding.js'
+import { Keepers } from '../../src/items/keepers/keepers.js'
+import { Presence } from '../../src/mesh/membership/presence.js'
+import { ageingMutants } from './ageing.js'
+import { containerMutants } from './containers.js'
+import { dealMutants } from './deals.js'
+import type { Mutant } from './mutant.js'
+import { transferMutants } from './transfers.js'
+
+const common = { workload: 'everything', withinSeeds: 12 } as const
+
+/** A defect that another workload aims at, and that this one must notice too. */
+function amidEverything(name: string, invariant: string, ...alsoInvariants: string[]): Mutant {
+  const others = [...ageingMutants, ...containerMutants, ...dealMutants, ...transferMutants]
+  const { apply } = others.find((mutant) => mutant.name === name)!
+  return { ...common, name: `${name}-amid-everything`, invariant, alsoInvariants, apply }
+}
+
+export const everythingMutants: readonly Mutant[] = [
+  amidEverything('a-container-moves-items-outside-its-save', 'U2', 'U11'),
+  amidEverything('groups-that-share-a-session-stay-apart', 'U13'),
+  amidEverything('a-transfer-sleeps-through-changes', 'T3'),
+  amidEverything('a-retirement-waits-for-a-stopped-member', 'F9'),
+  {
+    ...common,
+    name: 'a-stop-hands-nothing-over',
+    invariant: 'P8',
+    apply: (run) => run.override(Keepers.prototype, 'handOverAtStop', () => async () => undefined),
+  },
+  {
+    ...common,
+    name: 'a-server-without-a-kind-does-not-vote',
+    invariant: 'RAFT-18',
+    apply: (run) =>
+      run.override(
+        Presence.prototype as unknown as { areAllEqual(): boolean },
+        'areAllEqual',
+        () => () => false,
+      ),
+  },
+  {
+    ...common,
+    name: 'nobody-founds-the-group',
+    invariant: 'RAFT-18',
+    apply: (run) => run.override(Founding.prototype, 'isDue', () => () => false),
+  },
+]
