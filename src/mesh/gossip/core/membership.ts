@@ -69,6 +69,8 @@ export const REASONS: Readonly<Record<ServerStatus, string>> = {
  * report of its departure was about an earlier run. Two runs look alike when a full disk could not count the start.
  */
 const DISPUTED_DEPARTURE_MS = 10_000
+/** No process runs for so many beats, and counting on from a higher one could leave the safe integers. */
+const MAX_ECHOED_BEAT = 2 ** 48
 /** A tick that is later than planned by more than this counts as a local stall. */
 const LAG_TOLERANCE_MS = 50
 /** Dead and departed servers are forgotten after this; their member cells remain until they are retired. */
@@ -248,8 +250,7 @@ export class Membership {
   hear(sign: Heartbeat, nowMs: number, via?: string): void {
     if (serverOfReplica(sign.replica) !== sign.server) return
     if (sign.server === this.own.server) {
-      const isLater = incarnationOfReplica(sign.replica) > incarnationOfReplica(this.own.replica)
-      if (isLater && (!this.rival || isNewer(sign, this.rival))) this.rival = sign
+      this.hearEcho(sign)
       return
     }
     const record = this.records.get(sign.server)
@@ -288,6 +289,18 @@ export class Membership {
     else record.history.heard(nowMs)
     this.watched.add(record)
     this.move(record, 'alive', nowMs, silentMs)
+  }
+
+  /**
+   * Peers return the latest heartbeat that they have of this server. If a full disk could not count a start, that may be an earlier
+   * process's with the same count. They would ignore every lower beat, and take this process for dead until it had run as long as that one.
+   */
+  private hearEcho(sign: Heartbeat): void {
+    const { beat, replica, starts } = this.own
+    if (sign.replica === replica && sign.starts === starts && sign.beat > beat && sign.beat < MAX_ECHOED_BEAT)
+      this.own = { ...this.own, beat: sign.beat }
+    const isLater = incarnationOfReplica(sign.replica) > incarnationOfReplica(replica)
+    if (isLater && (!this.rival || isNewer(sign, this.rival))) this.rival = sign
   }
 
   /** Records a broken link, which makes the detector suspect the server sooner. */

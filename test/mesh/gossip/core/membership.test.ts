@@ -278,6 +278,24 @@ t.test('a server is back when it is linked again, although a full disk did not c
   t.end()
 })
 
+t.test('a server that restarts unnoticed with the same start count outdoes its earlier beats', async (t) => {
+  const { changes, membership: peer } = watched()
+  const restarted = new Membership('x@1', 1, OPTIONS, () => undefined)
+  peer.hear(sign('x', 5_000), 0, 'x')
+  peer.linked('x')
+  for (let nowMs = 1_000; nowMs <= 30_000; nowMs += 1_000) {
+    const echo = peer.signOf('x')
+    if (echo) restarted.hear(echo, nowMs, 'me')
+    peer.hear(restarted.beat(), nowMs, 'x')
+    peer.tick(nowMs, nowMs + 1_000)
+  }
+  t.same(changes, ['x: unknown>alive'], 'the peer never takes it for dead')
+  t.equal(restarted.beat().beat, 5_031)
+  for (const other of [sign('x', 9_000, 2), sign('x', 9_000, 1, '0'), sign('x', Number.MAX_SAFE_INTEGER)])
+    restarted.hear(other, 31_000, 'me')
+  t.equal(restarted.beat().beat, 5_032, 'the beats of other runs and impossible ones do not count')
+})
+
 t.test('who said goodbye is gone at once and for good, until it starts again', async (t) => {
   const { membership, changes } = watched()
   membership.hear(sign('x', 1), 1000)
