@@ -2,23 +2,25 @@ import { Founding } from '../../src/consensus/group/core/founding.js'
 import { Keepers } from '../../src/items/keepers/keepers.js'
 import { Presence } from '../../src/mesh/membership/presence.js'
 import { ageingMutants } from './ageing.js'
-import { containerMutants } from './containers.js'
+import { backupMutants } from './backups.js'
 import { dealMutants } from './deals.js'
 import type { Mutant } from './mutant.js'
+import { saveMutants } from './saves.js'
 import { transferMutants } from './transfers.js'
 
 const common = { workload: 'everything', withinSeeds: 12 } as const
 
 /** A defect that another workload aims at, and that this one must notice too. */
 function amidEverything(name: string, invariant: string, ...alsoInvariants: string[]): Mutant {
-  const others = [...ageingMutants, ...containerMutants, ...dealMutants, ...transferMutants]
+  const others = [...ageingMutants, ...backupMutants, ...dealMutants, ...saveMutants, ...transferMutants]
   const { apply } = others.find((mutant) => mutant.name === name)!
   return { ...common, name: `${name}-amid-everything`, invariant, alsoInvariants, apply }
 }
 
 export const everythingMutants: readonly Mutant[] = [
-  amidEverything('a-container-moves-items-outside-its-save', 'U2', 'U11'),
-  amidEverything('groups-that-share-a-session-stay-apart', 'U13'),
+  amidEverything('an-unclean-save-is-loaded-without-asking-its-server', 'U2', 'U11', 'U13'),
+  amidEverything('a-hold-overlooks-unsaved-moves', 'U11'),
+  amidEverything('a-hopper-banks-what-an-unstored-deal-has-brought', 'U13'),
   amidEverything('a-transfer-sleeps-through-changes', 'T3'),
   amidEverything('a-retirement-waits-for-a-stopped-member', 'F9'),
   {

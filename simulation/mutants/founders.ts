@@ -1,10 +1,8 @@
 import { Founding } from '../../src/consensus/group/core/founding.js'
-import type { Choice } from '../../src/consensus/group/core/nomination.js'
 import { EndedGroups } from '../../src/consensus/group/ended-groups.js'
 import { GroupGuard, type GroupGuardOptions } from '../../src/consensus/group/group-guard.js'
 import { MemberCount } from '../../src/consensus/group/member-count.js'
 import { MembershipManager } from '../../src/consensus/group/membership-manager.js'
-import { override } from '../override.js'
 import type { Mutant } from './mutant.js'
 
 const workload = 'founders'
@@ -117,38 +115,23 @@ const demotesTooMany: Mutant = {
   },
 }
 
-/** Lets every server see the choice of a founder through this distortion. */
-function misjudging(name: string, distort: (choice: Choice, self: string) => Choice): Mutant {
-  type Choosing = { readonly options: GroupGuardOptions; takePartInChoice(): boolean }
-  return {
-    name,
-    invariant: 'RAFT-18',
-    withinSeeds: 20,
-    workload: 'self-founding',
-    apply(run) {
-      run.override(GroupGuard.prototype as unknown as Choosing, 'takePartInChoice', (original) => {
-        return function (this: Choosing) {
-          const { choice, strong } = this.options
-          const restore = override(choice, 'current', (current) => () => {
-            const found = current()
-            return found && distort(found, strong.replica)
-          })
-          const isChosen = original.call(this)
-          restore()
-          return isChosen
-        }
-      })
-    },
-  }
+type Choosing = { readonly options: GroupGuardOptions; takePartInChoice(): boolean }
+
+const dissentIsIgnored: Mutant = {
+  name: 'a-candidate-founds-although-a-peer-nominates-another',
+  invariant: 'RAFT-18',
+  withinSeeds: 20,
+  workload: 'self-founding',
+  apply(run) {
+    run.override(GroupGuard.prototype as unknown as Choosing, 'takePartInChoice', (original) => {
+      return function (this: Choosing) {
+        const { choice, strong } = this.options
+        const current = choice.current()
+        return original.call(this) || (current?.kind === 'nominated' && current.nominee === strong.replica)
+      }
+    })
+  },
 }
-
-const dissentIsIgnored = misjudging('a-candidate-founds-although-a-peer-nominates-another', (choice) =>
-  choice.kind === 'nominated' ? { ...choice, dissenters: [] } : choice,
-)
-
-const needsNoWitness = misjudging('a-server-that-lists-only-itself-founds', (choice, self) =>
-  choice.kind === 'no-witness' ? { kind: 'nominated', nominee: self, dissenters: [] } : choice,
-)
 
 /** Each side of a split then chooses among the servers that it reaches. */
 const silenceIsConsent: Mutant = {
@@ -191,7 +174,6 @@ export const founderMutants: readonly Mutant[] = [
   twoSteps,
   demotesTooMany,
   dissentIsIgnored,
-  needsNoWitness,
   silenceIsConsent,
   sizeAloneDecides,
 ]

@@ -86,6 +86,14 @@ function heardCompensated(
   })
 }
 
+/** An operator acknowledges the compensations of the players that were never found, as a backup's verdict asks. */
+export function acknowledgeCompensations(run: Run, server: Server<MeshNode>): void {
+  run.cluster.within(server, (node) => {
+    for (const { id, scope } of node.withdrawals.compensations())
+      if (scope === undefined) acknowledge(run, server, node, id)
+  })
+}
+
 function acknowledge(run: Run, server: Server<MeshNode>, node: MeshNode, id: string): void {
   try {
     if (!node.withdrawals.acknowledge(id)) return

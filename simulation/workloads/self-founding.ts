@@ -109,11 +109,11 @@ class ChoiceHunt extends Hunt {
     this.after(draw.integer(ROUND_MS.least, ROUND_MS.most), () => this.endRound())
   }
 
-  /** Only its listed peers can tell a founder of its group, and the group must outlive the disk. */
+  /** The group must outlive the disk. A founder's listed peers must have joined it, because only they can tell the founder of it. */
   private mayLoseDisk({ node, number }: Host): boolean {
     const { cluster, options } = this.run
     const witnesses = options.peers[number]!.filter((peer) => peer !== number)
-    const isTold = witnesses.some((peer) => groupOf(cluster.servers[peer]!))
+    const isTold = witnesses.length === 0 || witnesses.some((peer) => groupOf(cluster.servers[peer]!))
     return (
       node !== undefined && strongOf(node).status() !== undefined && isTold && cluster.mayLoseDisk(number)
     )

@@ -1,5 +1,6 @@
 import type { SeededRandom } from '../../../src/base/util/seeded-random.js'
 import { majority } from '../../../src/consensus/raft/quorum.js'
+import { acknowledgeCompensations } from '../../run/application.js'
 import { MOVING_WORLD } from '../../run/for-worlds.js'
 import type { Run } from '../../run/run.js'
 import { calm as untilRetired } from '../ageing/calm.js'
@@ -38,6 +39,7 @@ export class Calm {
   async play(): Promise<void> {
     const { group, operator, random, run, town } = this
     await this.startAll()
+    for (const server of run.members) acknowledgeCompensations(run, server)
     await group.requireService(run.members)
     await this.hostWorld(operator.steady)
     await settle(run, town)
