@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { inspect, isDeepStrictEqual } from 'node:util'
-import { NotLoadedError } from '../src/base/model/errors.js'
+import type { NotLoadedError } from '../src/base/model/errors.js'
 
 interface UntilOptions<Value> {
   /** The awaited value. By default any truthy value ends the wait. */
@@ -14,12 +14,17 @@ interface UntilOptions<Value> {
   readonly what?: string
 }
 
+/** An earlier release has its own classes of errors, so the code decides. */
+function isNotLoaded(value: unknown): value is NotLoadedError {
+  return value instanceof Error && 'code' in value && value.code === 'NOT_LOADED'
+}
+
 /** A server that has yet to load refuses reads, and that refusal then stands for the value. */
 async function lookIfLoaded<Value>(look: () => Value | Promise<Value>): Promise<Value | NotLoadedError> {
   try {
     return await look()
   } catch (error) {
-    if (error instanceof NotLoadedError) return error
+    if (isNotLoaded(error)) return error
     throw error
   }
 }
@@ -34,7 +39,7 @@ export async function until<Value>(
   for (let steps = 0; ; steps++) {
     const value = await lookIfLoaded(look)
     const isThere = 'is' in options ? isDeepStrictEqual(value, options.is) : value
-    if (isThere && !(value instanceof NotLoadedError)) return value as NonNullable<Value>
+    if (isThere && !isNotLoaded(value)) return value as NonNullable<Value>
     if ((mesh ? steps * stepMs : performance.now() - startedMs) >= timeoutMs) {
       const awaited = 'is' in options ? ` instead of ${inspect(options.is)}` : ''
       throw new Error(`after ${timeoutMs} ms, ${what} is still ${inspect(value)}${awaited}`)

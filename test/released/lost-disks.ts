@@ -18,7 +18,10 @@ export async function checkTallies(t: Test, release: Build, today: Build): Promi
   await t.rejects(run(process.execPath, [LOST_DISK, release.folder, directory], directory), /moved$/)
   rmSync(join(directory, 'lost'), { recursive: true })
 
-  const hub = await servers.startGame(today, 'hub', { ...HUB, saves: join(directory, 'saves') })
+  const saves = join(directory, 'saves')
+  const hub = await servers.launchGame(today, 'hub', { ...HUB, saves })
+  // A server that has restarted votes only once it has heard a peer.
+  await servers.startGame(today, 'mine', { ...MARKET, saves, peers: [hub.node.address] })
   await retireLost(hub.node)
   const { state } = await hub.logIn('ann')
   t.strictSame([state, hub.node.storage('vault').quantity(COIN)], [{ [COIN]: 60 }, 40n])
@@ -39,7 +42,7 @@ export async function checkSaveNumbers(t: Test, release: Build, today: Build): P
   rmSync(saves, { recursive: true })
   cpSync(copy, saves, { recursive: true })
 
-  const hub = await servers.startGame(today, 'hub', { ...HUB, saves })
+  const hub = await servers.launchGame(today, 'hub', { ...HUB, saves })
   await t.rejects(hub.logIn('ann'), { code: 'SAVE_UNVERIFIABLE' })
   t.same((await hub.logIn('bób')).state, { [COIN]: 100 })
 }

@@ -9,12 +9,19 @@ import { LOOPBACK, PATIENT, Servers } from './servers.js'
 const ORE = 'minecraft:iron_ore'
 const DIRT = 'minecraft:dirt'
 
-/** Starts a server of the release and one of today's. The founder is the only voter, and so leads the strong group. */
+/**
+ * Starts a server of the release and one of today's. The founder is the only voter, and so leads the strong group. Neither
+ * is a keeper, so rights stay where they were deposited.
+ */
 async function pair(servers: Servers, release: Build, today: Build, founder: 'old' | 'new') {
   const builds = { old: release, new: today }
   const other = founder === 'old' ? 'new' : 'old'
-  const first = await servers.start(builds[founder], founder, { found: true, listen: LOOPBACK })
-  const second = await servers.start(builds[other], other, { peers: [first.address] })
+  const first = await servers.start(builds[founder], founder, {
+    found: true,
+    listen: LOOPBACK,
+    keeper: false,
+  })
+  const second = await servers.start(builds[other], other, { peers: [first.address], keeper: false })
   await second.ready
   return founder === 'old' ? { old: first, current: second } : { old: second, current: first }
 }
@@ -42,7 +49,7 @@ export async function checkMixedMesh(
   t.match(await here.take(ORE, 64, PATIENT), { amount: 10n, kind: 'backed' }, 'take borrows what there is')
   t.equal(here.tryWithdraw(DIRT, 4), undefined, 'the first poll lacks the rights')
   await until(() => here.tryWithdraw(DIRT, 4), { what: 'a poll has borrowed them' })
-  const provisional = there.withdrawNow('minecraft:sand', 10)
+  const provisional = there.withdrawNow('minecraft:sand', 10, { mode: 'optimistic' })
   t.equal(await provisional.settled, 'confirmed', 'the old server borrows too')
   const left = (shop: typeof here) => [ORE, DIRT, 'minecraft:sand'].map((item) => shop.quantity(item)).join()
   await until(() => left(here) === '0,6,0' && left(there) === '0,6,0', { what: 'both agree on what is left' })

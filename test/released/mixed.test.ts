@@ -12,6 +12,7 @@ import { checkStandingReport } from './lost-servers.js'
 import { checkMixedMesh, checkProtections } from './mixed-mesh.js'
 import { checkOverBackend, checkRefusal, checkRelayed, checkStraggler } from './older-servers.js'
 import { buildReleases, LATEST, today } from './releases.js'
+import { checkRollingUpgrade, PLANS } from './rolling-upgrade.js'
 
 const [{ releases, remove }, current] = await Promise.all([buildReleases(['0.10.0', LATEST]), today()])
 const [older, latest] = [releases['0.10.0'], releases[LATEST]]
@@ -36,6 +37,12 @@ t.test(LATEST, async (t) => {
   t.test("it holds for today's backup", (t) => checkMixedHold(t, latest, current))
   t.test('a restored mesh refuses its later server', (t) => checkLaterServer(t, latest, current))
   t.test('doctor compares the protections', (t) => checkProtections(t, latest, current))
+})
+
+t.test(`a mesh of ${LATEST} is upgraded under play`, async (t) => {
+  t.jobs = 2
+  for (const [name, plan] of Object.entries(PLANS))
+    t.test(name, (t) => checkRollingUpgrade(t, plan, latest, current))
 })
 
 // The checks of one backend share its prefix, so they run in turn.

@@ -40,8 +40,19 @@ export class Servers {
     return node
   }
 
-  /** Calls `startServer` of a build, which leaves the variables, signals and exit of this process alone. */
+  /** Like `launchGame`, and waits until the server is ready. */
   async startGame<Player, Chunk>(
+    build: Pick<Build, 'defaults' | 'folder'>,
+    serverId: string,
+    options: ServerOptions<Player, Chunk>,
+  ): Promise<GameServer<Player, Chunk>> {
+    const server = await this.launchGame(build, serverId, options)
+    await server.node.ready
+    return server
+  }
+
+  /** Calls `startServer` of a build, which leaves the variables, signals and exit of this process alone. */
+  async launchGame<Player, Chunk>(
     { defaults, folder }: Pick<Build, 'defaults' | 'folder'>,
     serverId: string,
     options: ServerOptions<Player, Chunk>,
@@ -55,7 +66,6 @@ export class Servers {
       ...options,
     })
     this.#started.push(server)
-    await server.node.ready
     return server
   }
 
