@@ -27,6 +27,7 @@ import {
   WINDOW_SLOTS,
 } from './busy-game.js'
 import { plainItem, range } from './core-game.js'
+import { keeperAmong } from './equal-servers.js'
 
 const PATIENT = { timeoutMs: 120_000 }
 /** Otherwise the keepers would spend the first row on copying the ledger's lines of the stock. */
@@ -54,6 +55,14 @@ export class MeshContender implements Contender {
       for (const kind of range(KINDS)) node.storage(storage).deposit(plainItem(kind), amount, STOCKING)
     await this.settle()
     await node.handOver()
+  }
+
+  /** In place of `stock`, each of the equal servers calls this. */
+  async stockOwnShare(): Promise<void> {
+    for (const [storage, amount] of stockOf(this.size))
+      if (keeperAmong(this.size.servers, storage) === this.server)
+        for (const kind of range(KINDS)) this.node.storage(storage).deposit(plainItem(kind), amount, STOCKING)
+    await this.settle()
   }
 
   async buildMachines(): Promise<void> {

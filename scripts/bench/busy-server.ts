@@ -52,6 +52,7 @@ const handlers = {
     contender = new PostgresContender(connect(given), given.serverId, given.size)
   },
   stock: () => mesh.stock(),
+  stockOwnShare: () => mesh.stockOwnShare(),
   buildMachines: () => mesh.buildMachines(),
   settle: () => mesh.settle(),
   begin(given: Load) {

@@ -19,6 +19,7 @@ import { type BusyServerChild, SAVES_TABLE } from './busy-server.js'
 import { Child } from './child.js'
 import { range } from './core-game.js'
 import { DATABASES, ownDatabase, settingsOf } from './databases.js'
+import { KEEPER_PLANS } from './equal-servers.js'
 import { FLEET_FLAGS, playFleets } from './fleet/fleet.js'
 import { rounded } from './report.js'
 import { median, percentile } from './statistics.js'
@@ -65,7 +66,7 @@ type Figures = Partial<Record<keyof typeof LABELS, number>>
 type Server = Child<BusyServerChild>
 
 /**
- * A busy game on three servers with journals and ledgers, two of them keepers, beside the same game on PostgreSQL alone.
+ * A busy game on three servers with journals and ledgers, two of them keepers or all equal, beside the same game on PostgreSQL alone.
  *
  * Each server has 200 players on PostgreSQL who move every three seconds, 20 open windows, and 1,000 hoppers in 50 chunks, of which
  * half move four items a second. Each chunk is saved every 30 seconds, at a time of its own. In the row `supplied`, the hoppers could
@@ -82,6 +83,7 @@ export const busy: Benchmark = {
   flags: {
     rows: `the loads to play (default: ${Object.keys(ROWS)})`,
     players: 'the players of each server, with five hoppers for each (default: 200)',
+    keepers: 'named, or all for equal servers; with --servers also named,all (default: named)',
     ...FLEET_FLAGS,
   },
   async run(context) {
@@ -92,6 +94,8 @@ export const busy: Benchmark = {
     const names = flags.rows?.split(',') ?? Object.keys(ROWS)
     if (!names.every((name) => Object.hasOwn(ROWS, name)))
       throw new UsageError(`--rows: some of ${Object.keys(ROWS)}`)
+    const { keepers = 'named' } = flags
+    if (!Object.hasOwn(KEEPER_PLANS, keepers)) throw new UsageError('--keepers: named or all')
     const players = Number(flags.players ?? 200)
     if (!Number.isSafeInteger(players) || players < 4)
       throw new UsageError('--players: a whole number from 4 on')
@@ -109,10 +113,10 @@ export const busy: Benchmark = {
     const pool = new pg.Pool({ connectionString: url, max: 1 })
     await using _ = { [Symbol.asyncDispose]: () => pool.end() }
     const stage = { context, pool, url, size, loads: names.map((name) => ROWS[name]!) }
-    const [ours, theirs] = [await onMesh(stage), await onPostgres(stage)]
+    const [ours, theirs] = [await onMesh(stage, keepers === 'all'), await onPostgres(stage)]
     report.line(`silo-mesh against ${PEER_METHOD} (${await settingsOf(pool)})`)
     const rows = names.map((name, at) => [name, compared(context, name, ours[at]!, theirs[at]!)])
-    return { players, rows: Object.fromEntries(rows) }
+    return { players, keepers, rows: Object.fromEntries(rows) }
   },
 }
 
@@ -128,18 +132,19 @@ function startServer({ context }: Stage): Server {
   return Child.start(context.workplace, new URL(import.meta.resolve('./busy-server.js')))
 }
 
-async function onMesh(stage: Stage): Promise<Figures[]> {
+async function onMesh(stage: Stage, areEqual: boolean): Promise<Figures[]> {
   const { context, pool, size, url } = stage
   const secret = Uint8Array.from(randomBytes(32))
   const [servers, peers]: [Server[], string[]] = [[], []]
   for (const [number, serverId] of SERVERS.entries()) {
     const server = startServer(stage)
     const dataDir = await context.workplace.directory(serverId)
-    const roles = { found: number === 0, keeper: number < KEEPERS }
+    const roles = { found: number === 0, ...(!areEqual && { keeper: number < KEEPERS }) }
     peers.push(await server.ask('startMesh', { serverId, url, size, secret, peers, dataDir, ...roles }))
     servers.push(server)
   }
-  await servers.at(-1)!.ask('stock')
+  if (areEqual) await Promise.all(servers.map((server) => server.ask('stockOwnShare')))
+  else await servers.at(-1)!.ask('stock')
   await Promise.all(servers.map((server) => server.ask('buildMachines')))
   const figures = await playRows(stage, servers)
   await Promise.all(servers.map((server) => server.ask('settle')))

@@ -11,11 +11,15 @@ import { median, percentile } from './statistics.js'
 const KEEPERS = new Map<string, readonly Region[]>([
   ['central', [HOME, HOME, HOME]],
   ['spread', REGIONS],
+  ['all', []],
 ])
 const ARRIVAL_SECONDS = 3
 const THINK_MS = 300
 const ROUNDS = 3
 const LAG_STEP_MS = 10
+/** A take that lasts as long as the shortest round trip between two regions counts as a loan across an ocean. */
+const CROSSING_MS = roundTripMs('us', 'eu')
+const TAKES = ['first take from a vault', 'later take from it', 'take from a shared chest', 'purchase']
 
 interface Played {
   readonly timesMs: Record<string, Record<Region, number[]>>
@@ -29,11 +33,14 @@ interface Played {
 export const regions: Benchmark = {
   description: 'logins and moves at 0, 90 and 150 ms from the database, beside PostgreSQL alone',
   defaultSeconds: 60,
-  flags: { keepers: 'central, which is beside the database, or spread (default: central)' },
+  flags: {
+    keepers:
+      'central, which is beside the database, spread, or all for three equal servers (default: central)',
+  },
   async run(context) {
     const { flags, report } = context
     const keepers = KEEPERS.get(flags.keepers ?? 'central')
-    if (!keepers) throw new UsageError('--keepers: central or spread')
+    if (!keepers) throw new UsageError('--keepers: central, spread or all')
     const url = await ownDatabase(DATABASES.find(({ kind }) => kind === 'postgres')!, context)
     if (!url) {
       report.line('no PostgreSQL found')
@@ -41,7 +48,7 @@ export const regions: Benchmark = {
     }
     const lag = monitorEventLoopDelay({ resolution: LAG_STEP_MS })
     lag.enable()
-    const [ours, peer] = [await play(context, url, keepers), await play(context, url, [])]
+    const [ours, peer] = [await play(context, url, keepers), await play(context, url, undefined)]
     const lagMs = Math.round(lag.percentile(99) / 1e6 - LAG_STEP_MS)
     const rows = Object.keys(ours.timesMs).flatMap((step) =>
       REGIONS.map((region) => ({
@@ -60,10 +67,13 @@ export const regions: Benchmark = {
         `${show(row.ours)} against ${show(row.peer)}`,
       ]),
     )
+    const takesMs = TAKES.flatMap((step) => Object.values(ours.timesMs[step] ?? {}).flat())
+    const takes = { all: takesMs.length, across_ocean: takesMs.filter((ms) => ms >= CROSSING_MS).length }
+    report.line(`takes that waited as long as an ocean's crossing: ${takes.across_ocean} of ${takes.all}`)
     report.line(`moves that were refused or fell short: ${ours.refused} against ${peer.refused}`)
     if (lagMs > LAG_STEP_MS)
       report.line(`the proxies lagged by ${lagMs} ms on busy cores, so these times are too long`)
-    return { rows, refused: { ours: ours.refused, peer: peer.refused }, proxy_lag_p99_ms: lagMs }
+    return { rows, takes, refused: { ours: ours.refused, peer: peer.refused }, proxy_lag_p99_ms: lagMs }
   },
 }
 
@@ -76,7 +86,7 @@ function spreadOf(timesMs: readonly number[] = []) {
 async function play(
   { seconds, workplace }: BenchmarkContext,
   url: string,
-  keepers: readonly Region[],
+  keepers: readonly Region[] | undefined,
 ): Promise<Played> {
   await using network = await startNetwork(workplace, url, keepers)
   const arrivals = range(REGIONS.length * Math.max(1, Math.round(seconds / ARRIVAL_SECONDS)))
@@ -86,7 +96,7 @@ async function play(
     ...filled('guild', 256),
     ...filled('shop', 100_000),
   ]
-  await network.serverIn(HOME).ask('stock', stock)
+  await network.stock(stock)
   for (const region of REGIONS)
     for (const call of ['logIn', 'logOut'] as const) await network.serverIn(region).ask(call, 'warm-up')
   const played: Played = { timesMs: {}, refused: 0 }

@@ -3,13 +3,14 @@ import { rounded } from './report.js'
 import { EVENTS } from './week/events.js'
 import { PRELOADS } from './week/player.js'
 import { type Outcome, runEvent } from './week/run.js'
+import { SIDES } from './week/servers.js'
 import type { Share, Tally } from './week/tally.js'
 
 type Figures = ReturnType<typeof figuresOf>
 
 /**
- * What thirty roaming players notice while servers stop, crash, are cut off and have sick disks, with keepers, members and take-over and
- * without them. It runs in virtual time, so its figures depend on the seeds and not on the machine.
+ * What thirty roaming players notice while servers stop, crash, are cut off and have sick disks, with keepers, members and take-over,
+ * without them, and on equal servers. It runs in virtual time, so its figures depend on the seeds and not on the machine.
  *
  * Each player changes among five servers about every 30 seconds, and uses a vault, a guild's chest or a shop every three. A refused
  * player tries again after two seconds, and each attempt counts. A row is a new mesh with a minute of warm-up, an event of one or two
@@ -19,18 +20,20 @@ type Figures = ReturnType<typeof figuresOf>
  * The options are two keepers, the take-over that players have by default, and
  * `role: 'member'` for the three servers that go in `three_off` and
  * `matches_end`. With them, the match servers depart, and the two servers of `containers_lost` are disposable; nobody intervenes there for
- * four minutes. In `rolling_restart` each server is off for 20 seconds, and the next stops as soon as it is ready.
+ * four minutes. In `rolling_restart` each server is off for 20 seconds, and the next stops as soon as it is ready. In `each_crashes` it is
+ * off for a minute, and the next crashes 20 seconds after its return.
  *
- * The awake rows take about 12 minutes of CPU, and the dormant ones about 7 for each seed. Flags select a part, as in
+ * The awake rows take about 20 minutes of CPU, and the dormant ones about 10 for each seed. Flags select a part, as in
  * `--rows crash,one_off --seeds 1 --options with`; `--rows awake` and `--rows dormant` stand for the two groups.
  */
 export const week: Benchmark = {
-  description: 'what players notice while servers are away, with and without keepers and take-over',
+  description:
+    'what players notice while servers are away, with named keepers, without any, and on equal servers',
   defaultSeconds: 1,
   flags: {
     rows: 'the events to play, such as crash,one_off; or awake, or dormant (default: all)',
     seeds: 'the seeds to play them with (default: 1,2,3)',
-    options: 'with or without (default: both)',
+    options: `some of ${SIDES} (default: all)`,
     preload: 'when vaults are preloaded: take, never, window or login (default: take)',
   },
   async run({ flags, report }) {
@@ -38,8 +41,9 @@ export const week: Benchmark = {
     const seeds = (flags.seeds ?? '1,2,3').split(',').map(Number)
     if (!seeds.every((seed) => Number.isSafeInteger(seed) && seed > 0))
       throw new UsageError('--seeds: whole numbers above 0, such as 1,2,3')
-    const sides = ['without', 'with'].filter((side) => [side, 'both'].includes(flags.options ?? 'both'))
-    if (sides.length === 0) throw new UsageError('--options: with, without or both')
+    const asked: readonly string[] = flags.options?.split(',') ?? SIDES
+    const sides = SIDES.filter((side) => asked.includes(side))
+    if (sides.length !== asked.length) throw new UsageError(`--options: some of ${SIDES}`)
     const preloads = PRELOADS.find((each) => each === (flags.preload ?? 'take'))
     if (!preloads) throw new UsageError(`--preload: ${PRELOADS.join(', ')}`)
 
@@ -48,8 +52,7 @@ export const week: Benchmark = {
       report.line(name)
       for (const side of sides) {
         const outcomes: Outcome[] = []
-        for (const seed of seeds)
-          outcomes.push(await runEvent(EVENTS[name]!, seed, side === 'with', preloads))
+        for (const seed of seeds) outcomes.push(await runEvent(EVENTS[name]!, seed, side, preloads))
         const figures = figuresOf(outcomes)
         rows[name] = { ...rows[name], [side]: figures }
         report.line(`  ${side.padEnd(7)}  ${describe(figures)}`)
@@ -59,12 +62,12 @@ export const week: Benchmark = {
           )
       }
     }
-    const inexact = names.filter((name) => {
-      const figures = rows[name]?.with
-      return figures && figures.doubled + figures.lost + figures.stuck > 0
-    })
-    if (inexact.length > 0)
-      throw new Error(`with the options, the count is wrong after ${inexact.join(', ')}`)
+    const inexact = names.filter((name) =>
+      [rows[name]?.with, rows[name]?.equal].some(
+        (figures) => figures && figures.doubled + figures.lost + figures.stuck > 0,
+      ),
+    )
+    if (inexact.length > 0) throw new Error(`with take-over, the count is wrong after ${inexact.join(', ')}`)
     return { seeds, rows }
   },
 }

@@ -7,7 +7,9 @@ import { Contender } from '../../scripts/bench/contender.js'
 import { encodeCommand } from '../../scripts/bench/redis-client.js'
 import { type RedisReply, ReplyParser } from '../../scripts/bench/redis-replies.js'
 import { median, percentile, shuffled } from '../../scripts/bench/statistics.js'
+import { EVENTS } from '../../scripts/bench/week/events.js'
 import { Game } from '../../scripts/bench/week/game.js'
+import { runEvent } from '../../scripts/bench/week/run.js'
 import { Servers } from '../../scripts/bench/week/servers.js'
 import { withoutPostgres } from '../backends/sql/postgres-server.js'
 import { nonEmpty } from '../non-empty.js'
@@ -172,7 +174,7 @@ t.test('a game in three regions counts every item on both sides', { skip: withou
 })
 
 t.test("the week's count finds items that are doubled, lost or out of reach", async (t) => {
-  const servers = new Servers(1, false, { permanent: ['s1', 's2'], members: [] })
+  const servers = new Servers(1, 'without', { permanent: ['s1', 's2'], members: [] })
   await using mesh = servers.mesh
   for (const name of ['s1', 's2']) await servers.start(name)
   const game = new Game(servers)
@@ -195,4 +197,10 @@ t.test('the week plays the row that it is asked for', async (t) => {
   t.ok(figures.takes > 100 && figures.takes_short_percent <= 1, stdout)
   t.has(figures, { logins_refused_percent: 0, locks_refused_percent: 0, doubled: 0, lost: 0 })
   await t.rejects(week('--rows weekend'), { code: 64 })
+})
+
+t.test('no take on equal servers is short during a rolling restart', async (t) => {
+  const { doubled, lost, stuck, tally } = await runEvent(EVENTS.rolling_restart!, 1, 'equal', 'take')
+  t.ok(tally.takes.all > 100)
+  t.same([tally.takes.failed, tally.locks.failed, doubled, lost, stuck], [0, 0, 0, 0, 0])
 })

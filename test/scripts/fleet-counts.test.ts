@@ -11,6 +11,7 @@ t.test('the frames of 17 light servers do not grow', async (t) => {
     servers: 17,
     game: 'light',
     system: 'links',
+    keepers: 'named',
     isFull: false,
     warmUpSeconds: 3,
     seconds: 2,

@@ -63,9 +63,10 @@ export class FleetGame {
     return (1_000 * this.size.players) / this.size.moveEveryMs
   }
 
-  /** Call it on one server that is no keeper. */
-  stock(): Promise<void> {
-    return this.contender.stock()
+  /** Call it on all servers. Beside named keepers, the last one has the stock and hands it over. */
+  async stock(): Promise<void> {
+    if (this.setup.keepers === 'all') await this.contender.stockOwnShare()
+    else if (this.server === this.size.servers.at(-1)) await this.contender.stock()
   }
 
   async begin(): Promise<void> {

@@ -1,6 +1,7 @@
 /** `bench busy --servers`: what each role of a large, busy mesh uses. docs/operations/sizing.md has the results. */
 import { type BenchmarkContext, UsageError } from '../benchmark.js'
 import { Child } from '../child.js'
+import { KEEPER_PLANS } from '../equal-servers.js'
 import { rounded } from '../report.js'
 import { median, percentile } from '../statistics.js'
 import type { VirtualCaseChild } from './in-virtual-time.js'
@@ -30,6 +31,8 @@ export async function playFleets(context: BenchmarkContext): Promise<Record<stri
     throw new UsageError(`--servers: 'all', or whole numbers from ${KEEPERS + 1} to 999`)
   const games = namesOf('games', flags.games ?? String(Object.keys(GAMES)), GAMES)
   const systems = namesOf('systems', flags.systems ?? DEFAULT_SYSTEMS, SYSTEMS)
+  const plans = namesOf('keepers', flags.keepers ?? 'named', KEEPER_PLANS)
+  const variants = systems.flatMap((system) => plans.map((keepers) => ({ system, keepers })))
   const [time] = namesOf('time', flags.time ?? 'virtual', WARM_UP_SECONDS)
   const isFull = namesOf('state', flags.state ?? 'shrunken', { shrunken: true, full: true })[0] === 'full'
   if (time === 'virtual' && systems.some((system) => system === 'redis' || system === 'nats'))
@@ -55,17 +58,17 @@ export async function playFleets(context: BenchmarkContext): Promise<Record<stri
   for (const game of games)
     for (const servers of sizes) {
       let firstThread: number | undefined
-      for (const system of systems) {
-        const setup = { servers, game, system, isFull, seconds, warmUpSeconds, ...tiers }
+      for (const { keepers, system } of variants) {
+        const setup = { servers, game, system, keepers, isFull, seconds, warmUpSeconds, ...tiers }
         const figures = figuresOf(await play(setup))
         const thread = Math.max(...Object.values(figures.roles).map((role) => role.thread_percent ?? 0))
         firstThread ??= thread
         const ratio = rounded(thread / firstThread, 2)
         report.line(
-          `${servers} ${game} servers on ${SYSTEMS[system]}; the busiest thread's ratio is ${ratio}`,
+          `${servers} ${game} servers with ${KEEPER_PLANS[keepers]} on ${SYSTEMS[system]}; the busiest thread's ratio is ${ratio}`,
         )
         report.rows(rowsOf(figures))
-        cases.push({ servers, game, system, ...figures, ratio })
+        cases.push({ servers, game, system, keepers, ...figures, ratio })
       }
     }
   return { time, state: isFull ? 'full' : 'shrunken', cases }

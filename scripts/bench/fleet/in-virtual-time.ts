@@ -43,7 +43,7 @@ export async function playInVirtualTime(setup: Case): Promise<Outcome> {
     const time = { nowMs: () => mesh.nowMs, sleep: (ms: number) => mesh.sleep(ids[number]!, ms) }
     return new FleetGame(node, saves, setup, time)
   })
-  await all([games.at(-1)!.stock()])
+  await all(games.map((game) => game.stock()))
   await all(games.map((game) => game.begin()))
 
   const playing = games.map((game) => game.play())

@@ -29,7 +29,7 @@ export async function playOnProcesses(setup: Case): Promise<Outcome> {
   const onAll = <Result>(ask: (server: Child<RealServerChild>) => Promise<Result>) =>
     Promise.all(servers.map(ask))
   if (!backend && hasHubs(setup)) await sleep(OVERLAY_SETTLES_MS)
-  await servers.at(-1)!.ask('stock')
+  await onAll((server) => server.ask('stock'))
   await onAll((server) => server.ask('begin'))
   const [beganMs, backendMs] = [performance.now(), backend?.cpuMs()]
   const played = await onAll((server) => server.ask('play'))

@@ -3,6 +3,7 @@ import type { MeshNode, MeshNodeOptions } from '../../../src/index.js'
 import { DEFAULT_TIERS_ABOVE } from '../../../src/mesh/overlay/core/ranking.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { range } from '../core-game.js'
+import type { KeeperPlan } from '../equal-servers.js'
 
 export const KEEPERS = 2
 
@@ -26,6 +27,7 @@ export interface Case {
   readonly servers: number
   readonly game: keyof typeof GAMES
   readonly system: System
+  readonly keepers: KeeperPlan
   /** Whether the servers have all their players, vaults and hoppers, and not only the rates of those. */
   readonly isFull: boolean
   /** In place of the node's default, which gives hubs to a mesh that is small enough for a process for each server. */
@@ -74,7 +76,7 @@ export function hasHubs({ servers, tiersAbove = DEFAULT_TIERS_ABOVE }: Case): bo
   return servers > tiersAbove
 }
 
-/** The first servers are the keepers, and play as the others do. */
+/** The first servers are the named keepers, and play as the others do. */
 export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions> {
   const isKeeper = number < KEEPERS
   const hosted = serverIdsOf(setup).filter(
@@ -84,7 +86,7 @@ export function optionsOf(setup: Case, number: number): Partial<MeshNodeOptions>
     ...(setup.system === 'no-rounds' && { rounds: false }),
     ...(setup.system === 'worlds' && { worlds: hosted.map(worldOf) }),
     ...(setup.tiersAbove !== undefined && { tiersAbove: setup.tiersAbove }),
-    kind: isKeeper ? 'keeper' : 'game',
+    ...(setup.keepers === 'named' && { kind: isKeeper ? 'keeper' : 'game' }),
   }
 }
 
@@ -98,6 +100,7 @@ export function worldOf(server: string): string {
   return `world-${server}`
 }
 
+/** Equal servers all keep rights, and count as ordinary ones or hubs. */
 export function roleOf(node: MeshNode): Role {
   if (coreOf(node).config.keeper) return 'keeper'
   return node.status().tier === 'core' ? 'hub' : 'ordinary'

@@ -41,7 +41,7 @@ export async function gameOnMesh(settings: MeshSettings): Promise<Game> {
       for (const { amount, item, storage } of rows) node.storage(storage).deposit(item, amount)
       await sleep(REPLICATED_MS)
       // As after any idle time, the keepers then hold all rights.
-      await node.handOver()
+      if (settings.kind === 'game') await node.handOver()
     },
     async count(storages) {
       await sleep(REPLICATED_MS)

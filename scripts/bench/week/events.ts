@@ -9,7 +9,7 @@ const WARNING_MS = 15_000
 const CONTAINERS = ['s4', 's5']
 const MINORITY = ['s4', 's5']
 
-/** One row of the table. The players play throughout. Servers s1 and s2 are the keepers, unless some have no game. */
+/** One row of the table. The players play throughout. The named keepers are s1 and s2, unless some have no game. */
 export interface WeekEvent extends Partial<Layout> {
   readonly hasOldVaults?: boolean
   readonly happen: (servers: Servers) => Promise<void>
@@ -46,6 +46,16 @@ export const EVENTS: Readonly<Record<string, WeekEvent>> = {
       await servers.mesh.pass(NIGHT_MS)
       await servers.start('s3')
       await servers.mesh.pass(10_000)
+    },
+  },
+  each_crashes: {
+    async happen(servers) {
+      for (const name of PERMANENT) {
+        servers.crash(name)
+        await servers.mesh.pass(60_000)
+        await servers.start(name)
+        await servers.mesh.pass(20_000)
+      }
     },
   },
   crash_for_good: {

@@ -4,7 +4,7 @@ import type { WeekEvent } from './events.js'
 import { type Count, Game } from './game.js'
 import { dormantShare, fillOldVaults } from './old-vaults.js'
 import { Player, type Preloads, refused, type Stage } from './player.js'
-import { PERMANENT, Servers } from './servers.js'
+import { PERMANENT, Servers, type Side } from './servers.js'
 import { Tally } from './tally.js'
 
 const PLAYERS = 30
@@ -24,11 +24,11 @@ export interface Outcome extends Count {
 export async function runEvent(
   event: WeekEvent,
   seed: number,
-  hasOptions: boolean,
+  side: Side,
   preloads: Preloads,
 ): Promise<Outcome> {
   const { disposable = [], gameless, hasOldVaults = false, members = [], permanent = PERMANENT } = event
-  const servers = new Servers(seed, hasOptions, {
+  const servers = new Servers(seed, side, {
     disposable,
     members,
     permanent,

@@ -10,6 +10,13 @@ const ignore = () => undefined
 /** Failed saves and absent peers are the subject here, and would otherwise become warnings of the process. */
 const SILENT: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
+/**
+ * A network `with` the options has two keepers, members and take-over, and one `without` has none of them. `equal` servers have take-over,
+ * and neither a kind nor a role.
+ */
+export const SIDES = ['without', 'with', 'equal'] as const
+export type Side = (typeof SIDES)[number]
+
 export interface Layout {
   /** The servers that run from the beginning. */
   readonly permanent: readonly string[]
@@ -36,13 +43,17 @@ export class Servers {
   /** The servers that have been destroyed, and are not yet retired. */
   private readonly destroyed: string[] = []
 
-  /** @param hasOptions whether the network uses keepers, members and take-over */
   constructor(
     seed: number,
-    readonly hasOptions: boolean,
+    private readonly side: Side,
     private readonly layout: Layout,
   ) {
     this.mesh = new TestMesh({ seed })
+  }
+
+  /** Whether the network has keepers and take-over, and lets temporary servers depart. */
+  get hasOptions(): boolean {
+    return this.side !== 'without'
   }
 
   node(name: string): MeshNode {
@@ -67,8 +78,8 @@ export class Servers {
       logger: SILENT,
       ...(this.away.delete(name) && { peers }),
       preloadOnTake,
-      ...(this.hasOptions && (gameless ?? KEEPERS).includes(name) && { keeper: true }),
-      ...(this.hasOptions && members.includes(name) && { role: 'member' }),
+      ...(this.side !== 'equal' && { keeper: this.hasOptions && (gameless ?? KEEPERS).includes(name) }),
+      ...(this.side === 'with' && members.includes(name) && { role: 'member' }),
       ...(this.isDisposable(name) && { disposable: true }),
     })
     this.crashed.delete(name)
