@@ -60,6 +60,8 @@ export async function offlineOptions(
     dataDir,
     secret: rotated?.first ?? random.bytes(32),
     runTransfers: false,
+    // Its member cell outlives it, and must not invite rights to a server whose options decline them.
+    keeper: false,
     // The server's own limits are unknown here, and the default ones might delete its lines.
     ledger: false,
     environment: {

@@ -3,6 +3,7 @@ import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
 import { describeUnknown } from '../base/model/options.js'
 import type { Environment } from '../base/ports/environment.js'
+import { checkClusterFile } from '../durable/commit/cluster-file.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { PLANNED_KIND, type PlannedKind } from '../node/config/kinds.js'
@@ -144,6 +145,8 @@ export async function resolveSettings(
   if (!isAlone) requireNames(options)
   const { clusterId = LOCAL_NAME, serverId = LOCAL_NAME, dataDir = `data/${serverId}` } = options
   const hasSecret = options.secret !== undefined || options.secretFile !== undefined
+  // A start that is refused must leave no secret in the directory.
+  if (!hasSecret) await checkClusterFile(environment.disk, dataDir, clusterId)
   const secret = hasSecret ? {} : { secretFile: await localSecret(environment, dataDir) }
   const lacks = [
     ...(isAlone ? ['three servers, with a name, an address, peers and one secret file on each server'] : []),
