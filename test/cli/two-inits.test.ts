@@ -1,5 +1,6 @@
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
+import { freePort } from '../../src/platform/free-port.js'
 import { until } from '../until.js'
 import { json, silo, temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
@@ -51,5 +52,39 @@ t.test(
     t.match(await silo(['raft', 'ended', '--data-dir', loser]), { exitCode: 0, stdout: /ended-group-/ })
     for (const home of homes)
       t.match(await silo([...created, '--data-dir', home]), { exitCode: 77, stderr: /taken/ })
+  },
+)
+
+t.test(
+  'init ran on three machines with one key file and one list of peers: they found one group',
+  async (t) => {
+    const root = await temporaryDirectory(t)
+    const homes = ['one', 'two', 'three'].map((name) => `${root}/${name}`)
+    const addresses = await Promise.all(homes.map(async () => `127.0.0.1:${await freePort()}`))
+    const peers = addresses.map((address) => `ws://${address}`)
+    for (const [number, home] of homes.entries()) {
+      await mkdir(home)
+      await writeFile(`${home}/mesh.key`, 'ab'.repeat(32), { mode: 0o600 })
+      await json([
+        'init',
+        '--cluster',
+        'sky',
+        '--server',
+        `s${number}`,
+        '--listen',
+        addresses[number]!,
+        '-d',
+        home,
+      ])
+      const config = JSON.parse(await readFile(`${home}/config.json`, 'utf8'))
+      await writeFile(`${home}/config.json`, JSON.stringify({ ...config, peers }))
+      await new RunningHere(t, ['up', '--json', '--data-dir', home]).next()
+    }
+    const created = ['anchor', 'create', 'vault', '--world', 'w', '--at', '1,1,1', '--timeout-ms', '60000']
+    await json([...created, '--data-dir', homes[2]!])
+    for (const home of homes) {
+      t.match(await silo([...created, '--data-dir', home]), { exitCode: 77, stderr: /taken/ })
+      t.match(await json(['raft', 'ended', '--data-dir', home]), { groups: [] })
+    }
   },
 )

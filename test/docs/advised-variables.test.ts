@@ -19,7 +19,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   BACKEND_PASSWORD: 'test/cli/backend.test.ts',
 }
 /** A keeper has the first three from `silo-mesh init`, its flags and its directory. The others concern a game's sessions and hoppers. */
-const ONLY_FOR_GAMES = ['DATA_DIR', 'FOUND', 'KEY_FILE', 'BATCH_CONTAINERS', 'BEATS', 'PRELOAD_ON_TAKE']
+const ONLY_FOR_GAMES = ['DATA_DIR', 'KEY_FILE', 'BATCH_CONTAINERS', 'BEATS', 'PRELOAD_ON_TAKE']
 const TESTED_BELOW = ['LOG_FORMAT', 'LOG_LEVEL', 'SAVES_CONNECTIONS']
 const SAMPLES = ['true', 'keeper', '127.0.0.1:7001', 'ws://127.0.0.1:7001']
 

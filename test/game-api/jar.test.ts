@@ -17,6 +17,7 @@ import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import t, { type Test } from 'tap'
 import { buildNodeJar } from '../../scripts/play/jar-build.js'
+import { freePort } from '../../src/platform/free-port.js'
 import { temporaryDirectory } from '../cli/harness.js'
 import { until } from '../until.js'
 
@@ -159,6 +160,21 @@ t.test('the jar brings its node', { skip }, async (t) => {
     t.notOk(isRunning(node))
     t.notMatch(lobby.log, /restarts in/)
     t.notOk(existsSync(join(root, 'lobby of Zoe', 'data', 'control.sock')), 'it has stopped properly')
+  })
+
+  await t.test('games with the same peers and secret need no invite', async (t) => {
+    const ports = [await freePort(), await freePort()]
+    writeFileSync(join(root, 'shared.key'), 'ab'.repeat(32), { mode: 0o600 })
+    const shared = `peers=${ports.map((port) => `ws://127.0.0.1:${port}`)}\nsecret_file=../../shared.key\n`
+    const equals = ports.map((port, at) => {
+      mkdirSync(join(root, `equal-${at}`))
+      writeFileSync(join(root, `equal-${at}`, 'silo-mesh.properties'), `${shared}listen=127.0.0.1:${port}\n`)
+      return host(t, `equal-${at}`, '')
+    })
+    for (const game of equals) t.equal(await game.next(), 'started')
+    const create = 'silo-mesh anchor create vault --world w --at 1,1,1 --timeout-ms 60000 --json'
+    t.match(await equals[0]!.ask(create), /"storage":"vault"/)
+    t.match(await equals[1]!.ask(create), /is taken/)
   })
 
   await t.test('a moved founder asks, and after the wrong answer its log leads back', async (t) => {

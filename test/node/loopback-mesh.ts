@@ -32,6 +32,8 @@ export class LoopbackMesh {
       syncIntervalMs: 100,
       heartbeatIntervalMs: 100,
       rejoinGraceMs: 300,
+      // Keepers move idle rights after some seconds, which in real time would race with the test.
+      ...(options.kind === undefined && { keeper: false }),
       ...(options.dataDir === undefined && { durability: 'memory' }),
       ...options,
     })

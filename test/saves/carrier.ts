@@ -48,8 +48,8 @@ export class Bag implements Container {
 }
 
 /** Two servers, and a player whose session has an inventory. A new player has 64 diamonds. */
-export async function carrierOnTwoServers() {
-  const world = await twoServers()
+export async function carrierOnTwoServers(ofNodes?: Parameters<typeof twoServers>[0]) {
+  const world = await twoServers(ofNodes)
   const row: Row = { writes: 0 }
   const optionsFor = (bag: Bag): SessionOptions<Items> => ({
     ...SAVED_BY_HAND,

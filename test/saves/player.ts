@@ -7,7 +7,7 @@ import type {
   StoredSave,
 } from '../../src/index.js'
 import { ConflictError } from '../../src/index.js'
-import { TestMesh } from '../../src/testing.js'
+import { TestMesh, type TestNodeOptions } from '../../src/testing.js'
 
 export const DIAMOND = 'minecraft:diamond'
 export const STEVE = { player: 'steve' }
@@ -82,10 +82,10 @@ export class Login {
 }
 
 /** A hub and a game server that know each other, and the save of one player. */
-export async function twoServers() {
+export async function twoServers(options: TestNodeOptions = {}) {
   const mesh = new TestMesh()
-  const hub = await mesh.start('hub')
-  const game = await mesh.start('game')
+  const hub = await mesh.start('hub', options)
+  const game = await mesh.start('game', options)
   await mesh.passUntil(game.ready)
   await mesh.pass(3_000)
   const file = new SaveFile()

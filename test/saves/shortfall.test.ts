@@ -10,7 +10,7 @@ const LOCKED_JSON = { amount: '40', holders: [{ serverId: 'hub', amount: '40', s
 
 /** The vault has 64 coal. The hub has the rights to 40 of them, and the game to the rest. */
 async function sharedCoal() {
-  const world = await carrierOnTwoServers()
+  const world = await carrierOnTwoServers({ keeper: false })
   world.hub.storage('vault').deposit('coal', 40)
   world.game.storage('vault').deposit('coal', 24)
   await world.mesh.pass(1_000)
@@ -91,7 +91,7 @@ t.test('a window follows servers that come and go, although no quantity changes'
   await using world = await sharedCoal()
   const { game, hub, mesh } = world
   for (const node of [hub, game]) await mesh.passUntil(node.stop())
-  const vault = (await mesh.start('game')).storage('vault')
+  const vault = (await mesh.start('game', { keeper: false })).storage('vault')
   vault.deposit('coal', 1)
   let shown: ItemPage | undefined
   void (async () => {
@@ -104,7 +104,7 @@ t.test('a window follows servers that come and go, although no quantity changes'
   }
   const starting = '24 are out of reach until this server, game, has caught up with its peers'
   t.same(await slotAfter(500), [1n, `${message}; ${starting}`])
-  const back = await mesh.start('hub')
+  const back = await mesh.start('hub', { keeper: false })
   t.same(await slotAfter(10_000), [25n, undefined])
   await mesh.passUntil(back.stop())
   t.same(await slotAfter(500), [25n, message])

@@ -105,7 +105,7 @@ t.test('the compiler holds a table against its type', async (t) => {
 t.test("a node's options: every default is a value that its own schema takes", async (t) => {
   const given = { clusterId: 'c', serverId: 's', secret: new Uint8Array(16), dataDir: 'data' }
   const config = checkOptions(given)
-  const { durability: _, warnings: _warnings, ...rest } = config
+  const { durability: _, isUnplanned: _isUnplanned, warnings: _warnings, ...rest } = config
   t.same(
     checkOptions({
       ...given,

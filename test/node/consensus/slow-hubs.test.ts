@@ -71,7 +71,7 @@ t.test('an edge stays with a hub that answers in bursts, until it is silent', as
       await mesh.pass(3_000)
     }
   }
-  await passBursts(2)
+  await passBursts(3)
   t.not(askedOthers, 0, 'at first it takes the hub for silent')
   askedOthers = 0
   await passBursts(10)

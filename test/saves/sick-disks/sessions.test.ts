@@ -210,7 +210,7 @@ t.test('no save is stored ahead of a withdrawal outside sessions', async (t) => 
 
 for (const call of ['deposit', 'insert', 'batch'] as const)
   t.test(`no save is stored ahead of a ${call} outside sessions`, async (t) => {
-    const { count, logIn, mesh, servers, start } = await network(t)
+    const { logIn, mesh, servers, start } = await network(t)
     const vault = servers.mine!.node.storage('vault')
     const ann = await logIn('mine', 'ann')
     await mesh.pass(1_000)
@@ -222,7 +222,8 @@ for (const call of ['deposit', 'insert', 'batch'] as const)
     mesh.crash('mine', { losePower: true })
     mesh.heal()
     await start('mine')
-    t.equal(await count('lobby', ['ann']), 100)
+    // The power failure may or may not spare the unsynced deposit, which no session would undo.
+    t.equal((await logIn('lobby', 'ann')).state.bag[GEM], 100)
   })
 
 t.test('no save is stored ahead of a withdrawal whose rights arrive after the disk has hung', async (t) => {
