@@ -19,8 +19,7 @@ const node = await MeshNode.start({
   secret: Buffer.from('in production, use secretFile'),
   dataDir: join(directory, 'lobby'),
   listen: { host: '127.0.0.1', port: 0 },
-  found: true, // On exactly one server. The others name it in `peers`.
-  keeper: true,
+  found: true, // Servers that share a list of `peers` need none.
 })
 // Awaiting this would keep the game from starting while its peers are down.
 node.ready.catch((error) => log('cannot join the mesh:', error.message))

@@ -6,11 +6,15 @@ const player = {
   inventory: (hero: { bag: ItemCounts }) => hero.bag,
 }
 const secret = Buffer.alloc(32, 'only for this demo')
-const game = { clusterId: 'demo', secret, player, logger: false } as const
+const peers = ['ws://127.0.0.1:7101', 'ws://127.0.0.1:7102']
+const game = { clusterId: 'demo', secret, peers, player, logger: false } as const
+const start = (serverId: string, port: number) =>
+  startServer({ ...game, serverId, listen: { host: '127.0.0.1', port } })
 
-// Two servers, which would normally be two processes. They keep everything in ./data.
-await using lobby = await startServer({ ...game, serverId: 'lobby', listen: { host: '127.0.0.1', port: 0 } })
-await using mine = await startServer({ ...game, serverId: 'mine', peers: [lobby.node.address] })
+// Two equal servers, which would normally be two processes. They keep everything in ./data.
+const servers = await Promise.all([start('lobby', 7101), start('mine', 7102)])
+await using lobby = servers[0]
+await using mine = servers[1]
 
 // Each move changes a player's bag and the guild's bank together.
 const [steve, alex] = [await lobby.logIn('steve'), await mine.logIn('alex')]

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { ConflictError, MeshNode } from 'silo-mesh'
 
 const common = { clusterId: 'skyblock', secret: randomBytes(32), listen: { host: '127.0.0.1', port: 0 } }
-// Exactly one server founds the Raft group, and the others are added to it automatically.
+// These servers share no list of peers, so one is named to found the Raft group.
 await using lobby = await MeshNode.start({ ...common, serverId: 'lobby-1', found: true, ephemeral: true })
 await using mine = await MeshNode.start({
   ...common,

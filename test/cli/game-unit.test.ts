@@ -17,7 +17,7 @@ import { ROOT } from '../project.js'
 import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 
-const NAME = 'keeper-1'
+const NAME = 'zone-1'
 const JOB = 'usr/local/bin/silo-mesh-backup'
 const SYSTEM_PATH = ['/usr/bin', '/bin']
 const skip =

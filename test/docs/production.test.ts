@@ -28,8 +28,8 @@ async function commandsOfPage(): Promise<string[]> {
   )
 }
 
-/** A project with the page's programs, whose founding keeper has that name. */
-async function project(t: Test, founder: string) {
+/** A project with the page's programs, whose first server has that name. */
+async function project(t: Test, first: string) {
   const cwd = await mkdtemp(join(tmpdir(), 'silo-production-'))
   let servers: ChildProcessWithoutNullStreams[] = []
   const launched: ChildProcessWithoutNullStreams[] = []
@@ -45,7 +45,7 @@ async function project(t: Test, founder: string) {
   await symlink(join(ROOT, 'bin/silo-mesh.js'), join(cwd, 'node_modules/.bin/silo-mesh'))
   for (const name of ['game', 'carry-over'])
     await copyFile(join(ROOT, `dist/docs/examples/${name}.js`), join(cwd, `${name}.mjs`))
-  const blocks = (await commandsOfPage()).map((block) => block.replaceAll('keeper-1', founder))
+  const blocks = (await commandsOfPage()).map((block) => block.replaceAll('zone-1', first))
   const [settings, starts, look, backup, rehearsal, restore, ...nextSteps] = blocks
   const run = async (block = '') => (await promisify(execFile)('bash', ['-e', '-c', block], { cwd })).stdout
   const launch = (block = '') => {
@@ -58,7 +58,7 @@ async function project(t: Test, founder: string) {
     servers = starts!.trim().split('\n').map(launch)
     const lookAtAll = () =>
       run(look).then(
-        (text) => (/zone-1/.test(text) ? text : ''),
+        (text) => (/zone-4/.test(text) ? text : ''),
         () => '',
       )
     return until(lookAtAll, { stepMs: 1_000 })
@@ -73,7 +73,7 @@ async function project(t: Test, founder: string) {
 }
 
 t.test('the commands of the page on production run', { skip: withoutPostgres }, async (t) => {
-  const { backup, play, rehearsal, restore, run, settings, start, stop } = await project(t, 'keeper-1')
+  const { backup, play, rehearsal, restore, run, settings, start, stop } = await project(t, 'zone-1')
   await run(settings)
   t.match(await start(), /healthy.*#token=/s)
   t.equal(await play(), 'ann keeps 63\n')
@@ -85,7 +85,7 @@ t.test('the commands of the page on production run', { skip: withoutPostgres }, 
   await run(restore)
   await start()
   t.equal(await play(), 'ann keeps 62\n')
-  t.match(await run('npx silo-mesh storage show bank:ann -d data/zone-1'), /diamond\W+2\b/)
+  t.match(await run('npx silo-mesh storage show bank:ann -d data/zone-4'), /diamond\W+2\b/)
 })
 
 t.test(
@@ -115,7 +115,7 @@ t.test(
     await run(move)
     await start()
     t.equal(await play(), 'ann keeps 61\n')
-    t.match(await run('npx silo-mesh storage show bank:ann -d data/zone-1'), /diamond\W+3\b/)
+    t.match(await run('npx silo-mesh storage show bank:ann -d data/zone-4'), /diamond\W+3\b/)
 
     const staging = launch(stage)
     await confirm(useCopy!, await play(staging))
