@@ -2,6 +2,7 @@ import { type ReplicaId, serverOfReplica } from '../../src/base/model/identity.j
 import type { Operation } from '../../src/consensus/kv/commands.js'
 import { isUpTo } from '../../src/state/model/fold.js'
 import type { Books, MoveKind, Moves } from './books.js'
+import { OCCASIONAL } from './history.js'
 import type { Oversight } from './oversights.js'
 import { Proposals, reclaimsIn } from './proposals.js'
 import { Redirects } from './redirects.js'
@@ -53,6 +54,8 @@ export class Circumstances {
   readonly redirects = new Redirects()
   private readonly proposals: Proposals
   private readonly rivalFolds: RivalFolds
+  /** The replica of each stop with a standing report. */
+  private readonly reporters: ReplicaId[] = []
   /** The last replica of each retirement. */
   private readonly fences: ReplicaId[] = []
   /** One for each claim or fold of a server's own past. */
@@ -68,6 +71,8 @@ export class Circumstances {
   private readonly told = new WeakMap<Server, Told>()
   /** The replicas that have ended their first load without hearing of another member. There is at most one for each step. */
   private readonly loadedFromNewcomers = new Set<ReplicaId>()
+  /** The replicas that have asked for rights beside the report of a predecessor of which nobody had told them. At most one for each step. */
+  private readonly unsuspecting = new Set<ReplicaId>()
 
   constructor(
     private readonly servers: () => readonly Server[],
@@ -116,6 +121,15 @@ export class Circumstances {
     told.retirementsAt = Math.max(told.retirementsAt, retirementsAt)
   }
 
+  /** A server asks for rights while a standing report of its name stands. */
+  asksBesideReport(at: Server): void {
+    const told = [...(this.told.get(at)?.vectors.values() ?? [])].flatMap((vector) => [...vector.keys()])
+    const named = [...told, ...at.partition.replicas().map(({ replica }) => replica)]
+    const isPredecessor = (replica: ReplicaId) =>
+      replica !== at.replica && isUpTo(replica, at.replica) && !at.partitions.gone.has(replica)
+    if (!named.some(isPredecessor)) this.unsuspecting.add(at.replica)
+  }
+
   /** A server has ended its first load. */
   admitted(at: Server): void {
     const told = this.told.get(at)
@@ -130,6 +144,11 @@ export class Circumstances {
   started(at: Server): void {
     if (at.wasAdmitted && this.loadedFromNewcomers.has(at.replica) && at.directory.members().size === 1)
       this.told.set(at, { members: new Map(), vectors: new Map(), retirementsAt: 0 })
+  }
+
+  stopped({ replica }: Server): void {
+    this.reporters.push(replica)
+    this.found.add('standing-report')
   }
 
   fenced(last: ReplicaId): void {
@@ -289,8 +308,20 @@ export class Circumstances {
         const reason = isHeir ? this.whyHeirLacks(at, holder, replica) : this.whyLacks(at, holder, replica)
         const lacked = this.books.upTo(replica, known) & ~this.books.upTo(replica, partition.known(replica))
         if (reason) this.overlooked({ hole: reason, moves: () => lacked })
+        else if (this.isBehindReport(holder, at)) {
+          // A replica that knows of its predecessor must not have borrowed.
+          const loans = this.books.lentTo((to) => to === holder.replica && !this.unsuspecting.has(to))
+          this.overlooked({ hole: 'unknown-holder', moves: () => lacked & ~loans })
+        }
       }
     }
+  }
+
+  /** Whether the holder is a new replica, in whose name the standing report of an earlier one may have spoken. */
+  private isBehindReport({ name, replica }: Server, at: Server): boolean {
+    const hasReplacedEntry = at.records.standing.get(name)?.replica === replica
+    if (name === OCCASIONAL || hasReplacedEntry) return false
+    return this.reporters.some((by) => by !== replica && isUpTo(by, replica))
   }
 
   private whyLacks(at: Server, holder: Server, replica: ReplicaId): Circumstance | undefined {

@@ -1,7 +1,7 @@
 import type { ReplicaId } from '../../src/base/model/identity.js'
 
 export const VOTERS = ['a', 'b', 'c']
-/** The member that leaves a standing report when it stops. */
+/** The member that takes every start for one after a standing report. The others go by their member cells. */
 export const OCCASIONAL = 'e'
 export const NAMES = [...VOTERS, 'd', OCCASIONAL]
 

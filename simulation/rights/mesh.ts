@@ -45,8 +45,7 @@ export class Mesh implements Surroundings {
     this.running.set(server.name, server)
     this.circumstances.started(server)
     this.countLosses()
-    if (server.mayStand)
-      server.store.sendSlowly({ success: writeStanding(server.name, encodeStanding({ replica, starts })) })
+    server.store.sendSlowly({ success: writeStanding(server.name, encodeStanding({ replica, starts })) })
   }
 
   stop(server: Server): void {

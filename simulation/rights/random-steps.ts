@@ -47,6 +47,8 @@ export class RandomSteps {
       this.mesh.running.has(OCCASIONAL)
         ? this.inTurn(OCCASIONAL, 'stop')
         : this.comesBack('start', OCCASIONAL),
+    () => this.stopOrReturn(),
+    () => this.returnAside(this.random.pick(['b', 'd']), VICTIM),
   ]
 
   constructor(
@@ -130,6 +132,36 @@ export class RandomSteps {
     yield* this.inTurn(at, 'wait', 'apply')
     for (const [peer] of this.mesh.running.get(at)?.links ?? []) yield* this.maybe(this.hear(peer, at))
     yield* [...this.maybe([{ kind: 'deposit', at, amount: 1 }]), ...this.inTurn(at, 'tick', 'commit')]
+  }
+
+  private stopOrReturn(): Step[] {
+    const stopped = [...this.mesh.stopped.keys()]
+    return stopped.length > 0 && this.random.chance(0.6)
+      ? this.comesBack('start', this.random.pick(stopped))
+      : this.inTurn(this.any(), 'apply', 'stop')
+  }
+
+  /** A server returns from a stop, perhaps without its disk, and deals only with one that the majority then retires. */
+  private *returnAside(at: string, lost: string): Iterable<Step> {
+    const { mesh, random } = this
+    if (!mesh.running.has(at)) yield* [...this.inTurn(at, 'start'), { kind: 'calm' } as const]
+    yield* [
+      { kind: 'deposit', at: lost, amount: 2 },
+      { kind: 'round' },
+      ...this.inTurn(at, 'backup'),
+    ] as const
+    yield* [...this.inTurn(at, 'apply', 'stop'), ...this.maybe([{ kind: 'round' }])]
+    yield* this.inTurn(lost, 'isolate')
+    yield* this.inTurn(
+      at,
+      ...random.pick<StepKind[]>([['start'], ['start'], ['restore'], ['start', 'wipe', 'start']]),
+    )
+    yield* [{ kind: 'link', at, to: lost } as const, ...this.inTurn(at, 'wait'), ...this.sendOn(at, lost)]
+    yield* [{ kind: 'grant', at: lost, to: at, amount: 1 } as const, ...this.sendOn(lost, at)]
+    yield* [...this.maybe([{ kind: 'withdraw', at, amount: 1 }]), ...this.maybe(this.lastMove(lost))]
+    yield* this.inTurn(lost, 'wipe')
+    yield { ...this.retire(lost), at: 'c' }
+    for (let left = random.integer(0, MAX_ROUNDS); left > 0; left--) yield { kind: 'round' }
   }
 
   /** A server is replaced while its retirement is still on its way. */

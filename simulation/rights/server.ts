@@ -102,7 +102,6 @@ export class Server {
   ) {
     this.replica = disk.replica
     this.name = serverOfReplica(disk.replica)
-    this.mayStand = this.name === OCCASIONAL
     this.journal = new Journal(disk, this.partition, around.books)
     this.store = new LogFollower(
       this.replica,
@@ -114,6 +113,7 @@ export class Server {
     this.records = new RetirementRecords(this.store, logger)
     this.directory = new MemberDirectory(this.partition, logger)
     const stored = this.directory.get(this.name)
+    this.mayStand = this.name === OCCASIONAL || stored?.mayHaveReport === true
     this.wasAdmitted = stored?.replica === this.replica && stored.admission !== 'loading'
     this.start = kindOfStart(disk.starts, this.directory, [this.partition])
     this.view = this.buildView()
@@ -164,7 +164,7 @@ export class Server {
     if (amount > 0) this.journal.wrote(this.around.books.add(this.replica, kind, Number(amount), details))
   }
 
-  private get isLoading(): boolean {
+  get isLoading(): boolean {
     return (
       this.start.hasNeverLoaded &&
       (this.startup.stage !== 'loaded' || this.view.formerWrites.refreshStranded())
@@ -178,10 +178,18 @@ export class Server {
     this.around.admitted(this)
   }
 
+  /** Call it with the strong write that has withdrawn the report, and before the one that leaves it. */
+  setMayStand(mayStand: boolean): void {
+    if (mayStand === this.mayStand) return
+    this.mayStand = mayStand
+    if (this.name !== OCCASIONAL) this.announce()
+  }
+
   private announce(): void {
     const { name, partition, replica } = this
     const admission = this.isLoading ? 'loading' : 'admitted'
-    const record: MemberRecord = { ...MEMBER, replica, admission, usesStandingReports: name === OCCASIONAL }
+    const reports = name === OCCASIONAL ? { usesStandingReports: true } : { mayHaveReport: this.mayStand }
+    const record: MemberRecord = { ...MEMBER, replica, admission, ...reports }
     const entry = partition.table.entry(partition.table.namespace(CellKind.member, ''), name)
     partition.own.setObject(entry, memberToValue(record))
     this.directory.announced(name, record)
@@ -313,7 +321,7 @@ export class Server {
       },
     })
     settlement.setReachable({
-      has: (replica) => view.isCurrent(replica) && links.has(serverOfReplica(replica)),
+      has: (replica) => !this.mayStand && view.isCurrent(replica) && links.has(serverOfReplica(replica)),
     })
     return settlement
   }

@@ -57,7 +57,7 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       timers.retirements.fire(1, GRACE_MS)
       return timers.retirements.fire(0, 0)
     case 'settle':
-      return isVerified && settle(at)
+      return isVerified && settle(mesh, at)
     case 'wait':
       return timers.startup.fire(0, GRACE_MS)
     case 'age':
@@ -95,7 +95,7 @@ function stepOfTwo(mesh: Mesh, at: Server, to: Server, { amount = 1, kind, repli
   if (!at.links.has(to.name)) return kind === 'link' && link(mesh, at, to)
   switch (kind) {
     case 'grant':
-      return grant(at, to, amount)
+      return !keepsFromBorrowing(mesh, to) && grant(at, to, amount)
     case 'send':
       return send(at, to, replica)
     case 'tell':
@@ -128,6 +128,13 @@ function withdraw(mesh: Mesh, at: Server, amount: number): boolean {
   return true
 }
 
+/** A later replica borrows nothing while it may be overlooked. That is modelled only where a report stands, so all other loans stay in the search. */
+function keepsFromBorrowing({ circumstances, log }: Mesh, at: Server): boolean {
+  if (!log.hasStandingReport(at.name)) return false
+  circumstances.asksBesideReport(at)
+  return at.view.mayBeOverlooked(at.acknowledgements)
+}
+
 function grant(at: Server, to: Server, amount: number): boolean {
   const { entry, partition, rights, settlement } = at
   if (entry === undefined || !to.isVerified) return false
@@ -137,7 +144,7 @@ function grant(at: Server, to: Server, amount: number): boolean {
 }
 
 /** Requests for a debt arrive at once. Those for a reserve are lost, as are all answers, which the protocol allows. */
-function settle(at: Server): boolean {
+function settle(mesh: Mesh, at: Server): boolean {
   const { entry, settlement } = at
   if (entry === undefined || (at.rights >= 0 && !settlement.index.hasUndecided(entry))) return false
   at.settlementMs += SETTLE_MS
@@ -146,7 +153,7 @@ function settle(at: Server): boolean {
   for (const effect of settlement.takeEffects()) {
     if (effect.type !== 'borrow') continue
     const donor = at.links.get(serverOfReplica(effect.to))
-    if (donor?.replica !== effect.to) continue
+    if (donor?.replica !== effect.to || keepsFromBorrowing(mesh, at)) continue
     for (const ask of effect.asks)
       if (ask.purpose === 'debt') donor.settlement.borrowAsked(at.replica, ask, donor.settlementMs)
   }
@@ -209,7 +216,7 @@ function apply(mesh: Mesh, at: Server): boolean {
   at.store.catchUp()
   mesh.circumstances.findLostReclaims()
   at.journal.records.push({ revision: at.store.revision })
-  at.mayStand = false
+  at.setMayStand(false)
   at.startup.progressed()
   return true
 }
@@ -265,12 +272,15 @@ function start(mesh: Mesh, name: string): boolean {
 
 function stop(mesh: Mesh, at: Server): boolean {
   const { disk, journal, name, partition, replica, view } = at
-  if (name !== OCCASIONAL || at.mayStand || !at.hasMajority) return false
+  if (at.mayStand || !at.hasMajority || mesh.running.size <= 1) return false
+  if (name !== OCCASIONAL && (at.isLoading || at.records.standing.get(name)?.replica !== replica))
+    return false
+  at.setMayStand(true)
   do journal.sync()
   while (numberWrites(mesh, at))
   const report = reportAtStop(replica, view.otherServers(), [partition])
   mesh.log.commit({ success: writeStanding(name, encodeStanding({ replica, starts: disk.starts, report })) })
-  mesh.circumstances.found.add('standing-report')
+  mesh.circumstances.stopped(at)
   mesh.stop(at)
   return true
 }

@@ -5,9 +5,11 @@ import type {
   TransactionResult,
 } from '../../src/consensus/group/strong-keys.js'
 import type { Operation } from '../../src/consensus/kv/commands.js'
+import { STANDING_PREFIX } from '../../src/consensus/kv/group-keys.js'
 import { type KeyValue, KeyValueStore } from '../../src/consensus/kv/key-value-store.js'
 import { Leases } from '../../src/consensus/kv/leases.js'
 import { execute, firstFailing } from '../../src/consensus/kv/transaction.js'
+import { decodeStanding } from '../../src/mesh/membership/core/retirement.js'
 
 const NO_LEASES = new Leases()
 
@@ -21,6 +23,11 @@ export class StrongLog {
     const succeeded = failedComparison === -1
     if (succeeded) execute(this.keys, NO_LEASES, success, this.entries.push(success))
     return { succeeded, failedComparison, revision: this.entries.length, deleted: 0 }
+  }
+
+  hasStandingReport(server: string): boolean {
+    const entry = this.keys.get(STANDING_PREFIX + server)
+    return entry !== undefined && decodeStanding(entry.value).report !== undefined
   }
 }
 

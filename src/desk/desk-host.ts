@@ -26,7 +26,7 @@ export interface DeskHost extends HistoryParts {
   >
   readonly view: Pick<
     MeshView,
-    'hasDeparted' | 'hasEverDeparted' | 'knownServers' | 'liveServers' | 'otherServers' | 'standingReportOf'
+    'hasDeparted' | 'hasEverDeparted' | 'knownServers' | 'liveServers' | 'otherServers' | 'isKnownToBeOff'
   >
   readonly vocabulary: ItemVocabulary
   /** Set once the node has begun to stop. */

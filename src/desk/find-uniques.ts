@@ -116,7 +116,7 @@ function placesOutOfReach(host: DeskHost, hasReadChunks: boolean): string[] {
   const hosted = new Set(durableState.partitions.worlds())
   const worlds = new Set([...directory.members()].flatMap(([, record]) => record.worlds))
   const live = new Set(view.liveServers())
-  const away = view.otherServers().filter((server) => !live.has(server) && !view.standingReportOf(server))
+  const away = view.otherServers().filter((server) => !live.has(server) && !view.isKnownToBeOff(server))
   // Servers may keep their chunks in stores of their own, and a game lends only one.
   const storesOfChunks = saves.stores.list().filter(({ holds }) => holds.includes('world')).length
   const lacksChunks = storesOfChunks > (hasReadChunks ? 1 : 0)

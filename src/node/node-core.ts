@@ -82,10 +82,10 @@ import { baseParts, buildAuditor, buildStructure, nodeParts } from './assembly/w
 import {
   buildConsistency,
   buildGossip,
+  buildStandingReport,
   buildStartupCheck,
   buildView,
   buildWriterIdentity,
-  mayMerge,
 } from './assembly/wire-replication.js'
 import type { NodeConfig } from './config/config.js'
 import { DisposableRules, requireStillDisposable } from './lifecycle/disposable.js'
@@ -94,7 +94,7 @@ import { InterruptedLeave } from './lifecycle/interrupted-leave.js'
 import { Readiness } from './lifecycle/readiness.js'
 import { ReturnedServer } from './lifecycle/returned-server.js'
 import { type ShutDownOptions, shutDown } from './lifecycle/shut-down.js'
-import { StandingReport } from './lifecycle/standing-report.js'
+import type { StandingReport } from './lifecycle/standing-report.js'
 import { reportUnsentItems } from './lifecycle/unsent-items.js'
 import { NodeEmitter, type NodeEvents } from './node-events.js'
 import { itemHistoryOf } from './rollback/item-history-of.js'
@@ -225,7 +225,7 @@ export class NodeCore implements DeskHost, StorageHost {
       durableState.partitions.byName.values(),
     )
     requireStillDisposable(config, this.directory)
-    this.standingReport = new StandingReport(this, (hasCellChanged) => mayMerge(this, hasCellChanged))
+    this.standingReport = buildStandingReport(this)
     this.events = createEvents(
       {
         hasDeparted: (server) => this.view.hasDeparted(server),
@@ -240,7 +240,7 @@ export class NodeCore implements DeskHost, StorageHost {
         names,
       },
       this,
-      this.standingReport.mayStand,
+      this.standingReport.holdsLogins,
       () => this.gossip,
     )
 

@@ -204,7 +204,7 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.same(advised({ raft, a: {}, b: holder }), ['keeper: true'])
   t.same(advised({ raft, a: {}, b: { ...holder, keeper: true } }), ['keeper: true'])
   t.same(advised({ raft, b: holder, c: { keeper: true } }), ['silo-mesh hand-over'])
-  t.same(advised({ b: stopped }), ["role: 'member'"])
+  t.same(advised({ b: stopped }), ["kind: 'game'"])
   t.same(advised({ b: stopped, raft: { peers: voters(...'abcde') } }), [])
   t.match(advise(facts({ b: stopped, c: dead })), [{ message: /with b stopped.* no majority/ }])
 })
@@ -259,7 +259,7 @@ t.test('items out of reach come with the remedy for the member that a reclaim wa
   const remedyOf = (given: Record<string, unknown>) =>
     judge(facts({ b: offDuty, ...given })).findings[0]!.remedy
   const retiring = [{ serverId: 'd', phase: 'fenced', waitsFor: ['b'] }]
-  t.match(remedyOf({ locked: new Map([['d', 5n]]), status: { retiring } }), /Start b\..*`standingReport`/)
+  t.match(remedyOf({ locked: new Map([['d', 5n]]), status: { retiring } }), /Start b\..*no standing report/)
   t.match(remedyOf({ locked: new Map([['a', 5n]]), status: { formersWaitFor: ['b'] } }), /Start b\./)
   t.notMatch(remedyOf({ locked: new Map([['a', 5n]]) }), /Start b/)
 })
@@ -288,12 +288,13 @@ t.test('a stopped member gets advice on backups unless it has left a standing re
 })
 
 t.test('a founder that waits for its peers is told to start them', async (t) => {
-  const remedyOf = (reason: string) => {
+  const remedyOf = (reason: string, foundingRemedy?: string) => {
     const status = { strongProblem: `no Raft group is founded yet: ${reason}` }
-    const { findings } = judge(facts({ status, servers: [server('a')], raft: { groupId: '', peers: [] } }))
+    const raft = { groupId: '', peers: [] }
+    const { findings } = judge(facts({ foundingRemedy, raft, status, servers: [server('a')] }))
     return findings.find(({ check }) => check === 'strong_group')?.remedy
   }
-  t.match(remedyOf('ws://b:1 must first confirm that none exists'), /^Start the other keepers/)
+  t.equal(remedyOf('ws://b:1 must first confirm that none exists', 'Start ws://b:1.'), 'Start ws://b:1.')
   t.match(remedyOf('b already belongs to one, whose leader has yet to add this server'), /^A leader adds/)
 })
 

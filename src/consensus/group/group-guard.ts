@@ -2,7 +2,7 @@ import type { WireTuple } from '../../base/codec/wire-value.js'
 import type { Logger } from '../../base/model/logger.js'
 import type { Environment, Timer } from '../../base/ports/environment.js'
 import { nextPoll } from '../../base/util/polls.js'
-import { FIRST_HOME, homeOfGroup } from '../home/core/home.js'
+import { FIRST_HOME, type Home, homeOfGroup, latestHome } from '../home/core/home.js'
 import { areRivals, isElsewhere } from '../home/core/other-homes.js'
 import { GROUP_ENDED_KEY, GROUP_MEMBERS_KEY, RETIREMENTS_KEY } from '../kv/group-keys.js'
 import type { NodeId } from '../raft/types.js'
@@ -138,6 +138,11 @@ export class GroupGuard {
 
   get hasAnyAdvertisement(): boolean {
     return this.advertisements.size > 0
+  }
+
+  /** The latest home of the strong keys that a linked server is in. */
+  get latestAdvertisedHome(): Home {
+    return latestHome(...[...this.advertisements.values()].map(({ groupId }) => homeOfGroup(groupId)))
   }
 
   get peerHasBackend(): boolean {

@@ -56,6 +56,8 @@ export class StoreMigrator {
   home: Home
   private opened: { readonly site: StoreHost; readonly store: LoggedStore; unwatch(): void } | undefined
   private forced: Move | undefined
+  /** The home of which this server has learned without the cell. */
+  private followed = FIRST_HOME
   private state: 'new' | 'running' | 'copying' | 'stopped' = 'new'
   /** The last correction of the home cell, as old and new value, so that the same one is not written twice. */
   private corrected = ''
@@ -118,9 +120,16 @@ export class StoreMigrator {
     this.looks.ask()
   }
 
+  /** Goes to the home that a peer is in, if that is a later one. This is for a server that does not get the cell. */
+  follow(home: Home): void {
+    if (compareHomes(home, this.latest()) <= 0) return
+    this.followed = home
+    this.looks.ask()
+  }
+
   private latest(): Home {
     const loaded = this.opened ? homeOfKeys(this.opened.store) : FIRST_HOME
-    return latestHome(this.home, readHome(this.options.readCell()), loaded)
+    return latestHome(this.home, readHome(this.options.readCell()), loaded, this.followed)
   }
 
   private look(): void {
@@ -197,6 +206,8 @@ export class StoreMigrator {
    */
   private announce(): void {
     const { readCell, writeCell } = this.options
+    // The peer may have been the mover, whose copy was not durable yet.
+    if (this.home === this.followed && this.home !== FIRST_HOME && !this.store.open) return
     const announced = readHome(readCell())
     const correction = announced === this.home ? '' : `${announced} ${this.home}`
     if (correction !== '' && correction !== this.corrected) writeCell(Buffer.from(this.home))

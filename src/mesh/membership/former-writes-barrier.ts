@@ -32,6 +32,8 @@ export interface FormerWritesOptions {
   knowsRetirements(): boolean
   /** A member's standing report, if it is known to have stood during this run. */
   standingReportOf(server: string): Holding | undefined
+  /** Such a member never votes. */
+  isOccasional(server: string): boolean
 }
 
 /**
@@ -254,12 +256,13 @@ export class FormerWritesBarrier {
     if (this.announced.get(partition) === replica) return []
     const { name } = this.options.shared
     const holdsMemberCell = (server: string) => acknowledgements.get(server, name, replica) > 0
-    return this.options
-      .knownServers(partition.name)
-      .filter(
-        (server) =>
-          server !== this.options.self && !holdsMemberCell(server) && !this.options.standingReportOf(server),
-      )
+    const { isOccasional, knownServers, self, standingReportOf } = this.options
+    // Voters leave reports too. If nobody had the cell, they could return and retire the former replica by themselves.
+    const hasWitness = knownServers(name).some((server) => server !== self && holdsMemberCell(server))
+    const isExcused = (server: string) => (hasWitness || isOccasional(server)) && standingReportOf(server)
+    return knownServers(partition.name).filter(
+      (server) => server !== self && !holdsMemberCell(server) && !isExcused(server),
+    )
   }
 
   /** Whether this server may take the rights of its former replicas, and settle their withdrawals (invariants F4, W6). */
@@ -267,6 +270,16 @@ export class FormerWritesBarrier {
     if (!this.areKnown(partition) || this.unaware(partition, acknowledgements).length > 0) return false
     this.announced.set(partition, partition.ownReplica.replica)
     return true
+  }
+
+  /** Whether the journal or a peer's report names an earlier replica of this server that is not retired. */
+  hasPredecessor(): boolean {
+    const { folds, name, ownReplica, states } = this.options.shared
+    const isPredecessor = (replica: ReplicaId) => replica < ownReplica.replica && !folds.gone.has(replica)
+    if (states.ofServer(this.options.self).some(({ replica }) => isPredecessor(replica))) return true
+    for (const report of this.heard.get(name)?.values() ?? [])
+      for (const replica of report.keys()) if (isPredecessor(replica)) return true
+    return false
   }
 
   private hasFormers({ ownReplica, states }: Partition): boolean {

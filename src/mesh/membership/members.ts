@@ -52,8 +52,10 @@ export interface MemberRecord {
   readonly admission?: Admission
   /** The start of its replica in which it began to hand over. */
   readonly handsOverInStart?: number
-  /** It may leave a standing report when it stops. */
+  /** It is occasional, so nobody plays there while its standing report stands. */
   readonly usesStandingReports?: boolean
+  /** It is not occasional, and has yet to withdraw the standing report that its last stop may have left. */
+  readonly mayHaveReport?: boolean
   /** Its options leave it to the mesh whether it keeps rights, so it is no named keeper. */
   readonly isUnplanned?: boolean
   /** Undefined if the server takes no part in the choice of a founder. */
@@ -99,19 +101,21 @@ export function memberToValue(record: MemberRecord): ObjectValue {
  * Later fields therefore stand in a list in its place.
  */
 function traitsToValue(record: MemberRecord): WireValue {
-  const { candidacy, isUnplanned = false, nominee, usesStandingReports = false } = record
-  if (usesStandingReports || (candidacy === undefined && !isUnplanned)) return usesStandingReports
-  return [isUnplanned, candidacy ?? null, nominee ?? null]
+  const { candidacy, isUnplanned = false, mayHaveReport, nominee, usesStandingReports = false } = record
+  if (usesStandingReports) return true
+  if (candidacy === undefined && !isUnplanned && !mayHaveReport) return false
+  return [isUnplanned, candidacy ?? null, nominee ?? null, ...(mayHaveReport ? [true] : [])]
 }
 
 /** @throws FrameError */
 function traitsFromValue(value: WireValue | undefined): Partial<MemberRecord> {
   if (!Array.isArray(value)) return value === true ? { usesStandingReports: true } : {}
-  const [isUnplanned, candidacy, nominee] = expectTuple(value, 3, 'member.traits')
+  const [isUnplanned, candidacy, nominee, mayHaveReport] = expectTuple(value, 3, 'member.traits')
   return {
     isUnplanned: expectBoolean(isUnplanned, 'member.is_unplanned'),
     candidacy: CANDIDACIES.find((known) => known === candidacy),
     ...(nominee !== null && { nominee: intern(expectString(nominee, MAX_REPLICA_LENGTH, 'member.nominee')) }),
+    ...(mayHaveReport === true && { mayHaveReport }),
   }
 }
 

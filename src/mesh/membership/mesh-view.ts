@@ -18,6 +18,7 @@ import type { ServerView } from '../../consensus/group/membership-manager.js'
 import type { RaftLinks } from '../../consensus/group/raft-transport.js'
 import { partitionOfWorld, SHARED_PARTITION, worldOfPartition } from '../../durable/commit/partitions.js'
 import { GoneServers } from '../../state/model/gone-servers.js'
+import type { Acknowledgements } from '../gossip/core/acknowledgements.js'
 import type { Membership } from '../gossip/core/membership.js'
 import { LEAST_TIME_MS } from '../gossip/core/mesh-time.js'
 import type { Admission } from '../gossip/core/quorum.js'
@@ -78,6 +79,7 @@ export class MeshView {
         this.isObserver(server),
       knowsRetirements,
       standingReportOf: (server) => this.confirmedReportOf(server),
+      isOccasional: (server) => this.isOccasional(server),
     })
   }
 
@@ -111,9 +113,9 @@ export class MeshView {
     return this.knownServers(partition).filter((server) => server !== this.self && this.isLasting(server))
   }
 
-  /** Whether the server's acknowledgement counts as that of a lasting one, which also takes a bound name. */
+  /** Whether the server's acknowledgement counts as that of a lasting one, which takes that every retirement would wait for it. */
   countsAsLasting(server: string): boolean {
-    return this.isLasting(server) && this.isBound(server)
+    return this.isLasting(server) && this.isBound(server) && !this.mayHaveInheritedReport(server)
   }
 
   /**
@@ -208,6 +210,31 @@ export class MeshView {
     return this.directory.shared.known(replica) > 0
   }
 
+  /**
+   * Whether the server runs as a later replica than its entry in the strong keys names. It cannot know whether its predecessor has left a
+   * standing report, by which a retirement would pass it on the other side of a split (invariant F10).
+   */
+  private mayHaveInheritedReport(server: string): boolean {
+    const named = this.stopped()?.entryOf(server)?.replica
+    if (named === undefined || this.gone.has(named)) return false
+    return [this.lastReplicaOf(server), this.membership.replicaOf(server)].some(
+      (replica) => replica !== undefined && replica > named,
+    )
+  }
+
+  /**
+   * The same doubt about this server, which must not borrow meanwhile. It also ends once all members have heard of the new replica,
+   * so a replacement still borrows in a mesh that has lost its majority with that disk.
+   */
+  mayBeOverlooked(acknowledgements: Acknowledgements): boolean {
+    const own = this.directory.shared.ownReplica.replica
+    if (!this.isLasting(this.self) || this.stopped()?.entryOf(this.self)?.replica === own) return false
+    if (!this.formerWrites.hasPredecessor()) return false
+    // Until then it may not know all members.
+    if (!this.formerWrites.hasCaughtUp(this.directory.shared)) return true
+    return this.otherServers().some((server) => acknowledgements.get(server, SHARED_PARTITION, own) === 0)
+  }
+
   /** The latest incarnation that is known of a server. */
   lastReplicaOf(server: string): ReplicaId | undefined {
     return this.directory.get(server)?.replica
@@ -221,6 +248,15 @@ export class MeshView {
   /** All that a member holds, if it has stopped with a standing report. See `StoppedMembers` for when it can be relied on. */
   standingReportOf(server: string): Holding | undefined {
     return this.stopped()?.reportOf(server)
+  }
+
+  isOccasional(server: string): boolean {
+    return this.directory.get(server)?.usesStandingReports === true
+  }
+
+  /** Whether the server has a standing report that also rules out that anybody plays there. */
+  isKnownToBeOff(server: string): boolean {
+    return this.isOccasional(server) && this.standingReportOf(server) !== undefined
   }
 
   /** A report that names an unknown member does not count, because that member would have to report too. */
@@ -428,6 +464,7 @@ export class MeshView {
       .filter(([server, record]) => server !== this.self && this.takesRights(server, record))
       .filter(([server, { replica }]) => this.isKnown(server, partition) && this.isAliveAs(server, replica))
       .map(([, { replica }]) => replica)
+      .filter((replica) => !this.mayHaveInheritedReport(serverOfReplica(replica)))
   }
 
   /** The other keepers that are alive or merely suspect, whether or not they take rights. */

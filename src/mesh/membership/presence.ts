@@ -33,6 +33,7 @@ export interface PresenceOptions {
   readonly admission: Admission
   readonly role: 'voter' | 'member'
   readonly usesStandingReports: () => boolean
+  readonly mayHaveReport: () => boolean
   readonly disposable: boolean
   readonly retireAfterMs: number
   /** Whether this server votes in the strong group, and no other voter could notice that its disk is an older copy. */
@@ -158,6 +159,7 @@ export class Presence {
       admission: this.admission,
       declinesVote: this.options.role === 'member' && !this.isAmongEquals,
       usesStandingReports: this.options.usesStandingReports(),
+      mayHaveReport: this.options.mayHaveReport(),
       retireAfterMs: this.options.disposable ? this.options.retireAfterMs : undefined,
     }
   }

@@ -34,7 +34,7 @@ export class RetirementRecords {
   readonly open = new Map<string, Retirement>()
   /** By retired server and then by member. The reports are removed when their retirement is over, or begins again. */
   readonly reports = new Map<string, Map<string, Holding>>()
-  /** One for each member that uses standing reports, until it is reclaimed or starts without the option. */
+  /** One for each lasting member, until it is reclaimed. */
   readonly standing = new Map<string, Standing>()
 
   constructor(

@@ -37,6 +37,8 @@ export interface StartupCheckOptions {
   readonly isRefused?: () => boolean
   /** False while the peers that this server has met may not be its mesh. */
   readonly mayBeReady?: () => boolean
+  /** Whether this server takes no writes for the time being, and goes on with its own copy. */
+  readonly doesWithoutLoad?: () => boolean
   /** Called once the peers have had time to report which of this server's writes they hold. */
   readonly onVerified: () => void
   /** Called when `stage` has changed. Its last value is 'loaded'. */
@@ -125,8 +127,8 @@ export class StartupCheck {
   /** Something has been merged. */
   progressed(): void {
     if (this.stage === 'loaded' || this.timers.isStopped) return
-    if (this.load.isComplete() && this.options.mayBeReady?.() !== false && !this.options.isRefused?.())
-      this.load.end()
+    const isOver = this.load.isComplete() || this.options.doesWithoutLoad?.() === true
+    if (isOver && this.options.mayBeReady?.() !== false && !this.options.isRefused?.()) this.load.end()
     this.updateStage()
     const awaited = this.isGraceOver && !this.hasNamedAwaited ? this.load.awaited() : []
     if (awaited.length === 0) return

@@ -6,7 +6,7 @@ import type { StrongKeys } from '../../consensus/group/strong-keys.js'
 import { STANDING_PREFIX } from '../../consensus/kv/group-keys.js'
 import { type Partitions, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { hasAll } from './core/host-entry.js'
-import type { Holding } from './core/retirement.js'
+import type { Holding, Standing } from './core/retirement.js'
 import { numberIn } from './core/retiring.js'
 import type { StoppedMember } from './core/stopped-member.js'
 import type { MemberDirectory } from './members.js'
@@ -34,6 +34,11 @@ export class StoppedMembers {
 
   constructor(private readonly options: StoppedMembersOptions) {}
 
+  /** The member's entry in this server's copy of the strong keys, whether it has a report or not. */
+  entryOf(member: string): Standing | undefined {
+    return this.options.records.standing.get(member)
+  }
+
   /**
    * The member's report in this server's copy of the strong keys. A caller that relies on it for safety must compare
    * the strong keys in its write, or use `confirmedReportOf`.
@@ -58,7 +63,7 @@ export class StoppedMembers {
     return this.freshness === 'fresh' ? report : undefined
   }
 
-  /** Like `reportOf`, with all that the report says. One that version 0.6.0 has written says too little, and does not count. */
+  /** Like `reportOf`, with all that the report says. Only that of an occasional server counts, since any other may be playing. */
   get(member: string): StoppedMember | undefined {
     const { records, store } = this.options
     const report = this.reportOf(member)

@@ -180,11 +180,11 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     },
     heldByLasting: disposable && ((limit) => disposable.whenHeld(limit)),
     requireAccepted: () => core.readiness.requireAccepted(),
-    mayReportStand: () => core.standingReport.mayStand,
+    mayReportStand: () => core.standingReport.holdsLogins,
     hasMetMesh: () => !core.start.hasNeverLoaded || core.readiness.reached,
     awaitFirstLink: (signal) => awaitFirstLink(core, signal),
     awaitsStrongKeys: () =>
-      core.standingReport.mayStand ||
+      core.standingReport.holdsLogins ||
       core.freshness.isAwaited ||
       isRejoining() ||
       links.lineage?.inherited !== undefined,

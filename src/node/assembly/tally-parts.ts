@@ -31,8 +31,8 @@ export function tallyParts(
     hostedPartitions: () => [...core.partitions()].filter(({ takes }) => takes === 'everything'),
     hostsWithTallies(partition) {
       const hosts = view.knownServers(partition).filter((host) => host !== config.serverId && canAnswer(host))
-      // A host that has stopped with a standing report holds nothing that the others lack.
-      const running = hosts.filter((host) => view.confirmedReportOf(host) === undefined)
+      // An occasional host that has stopped with a standing report holds nothing that the others lack.
+      const running = hosts.filter((host) => !view.isOccasional(host) || !view.confirmedReportOf(host))
       return running.length > 0 ? running : hosts
     },
   }
@@ -43,7 +43,8 @@ function holdsLastWrites(core: NodeCore, partition: Partition, server: string): 
   const { config, durableState, readiness, retirements, view } = core
   const { gone, shared } = durableState.partitions
   if (!core.hasCopyOf(partition)) return false
-  if (!readiness.reached && !view.formerWrites.hasCaughtUp(partition)) return false
+  const hasLoaded = readiness.reached && !core.standingReport.hasGoneOn
+  if (!hasLoaded && !view.formerWrites.hasCaughtUp(partition)) return false
   const hasPredecessor =
     server === config.serverId && formerReplicas(shared).some(({ replica }) => !gone.has(replica))
   if (hasPredecessor && !view.formerWrites.areKnown(partition)) return false

@@ -101,6 +101,7 @@ export function buildPresence(core: NodeCore, opened: OpenParts): Presence {
     onAnnounced: () => core.worldLoads.announced(),
     decidesAlone: () => core.strong.decidesAlone,
     usesStandingReports: () => core.standingReport.isAnnounced,
+    mayHaveReport: () => core.standingReport.isNoted,
   })
 }
 
@@ -130,7 +131,12 @@ export function updateReachable(core: NodeCore): void {
   // The link to a frozen server stays open long after its heartbeats have stopped.
   const answers = (server: string) =>
     gossip.linkTo(server) !== undefined && !gossip.membership.isSilent(server)
-  const has = (replica: ReplicaId) => view.isCurrent(replica) && answers(serverOfReplica(replica))
+  // A server that merges nothing would only strand the rights that it borrows.
+  const mayBorrow = () =>
+    !core.standingReport.mayStand &&
+    !(view.mayBeOverlooked(gossip.replicator.acknowledgements) && core.groups.hasHeardOfGroup)
+  const has = (replica: ReplicaId) =>
+    view.isCurrent(replica) && answers(serverOfReplica(replica)) && mayBorrow()
   core.settlements.setReachable({ has })
   core.presence.membersChanged()
   core.keepers.membersChanged()

@@ -9,6 +9,7 @@ import { MeshView, releasedNameKey } from '../../mesh/membership/mesh-view.js'
 import { StartupCheck } from '../../mesh/membership/startup-check.js'
 import { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import { guardStart } from '../lifecycle/older-servers.js'
+import { StandingReport } from '../lifecycle/standing-report.js'
 import type { NodeCore } from '../node-core.js'
 import { firstPeers } from './create-backend.js'
 import { createGossip } from './create-gossip.js'
@@ -127,7 +128,7 @@ export function buildWriterIdentity(core: NodeCore): WriterIdentity {
     duplicateCheck: createDuplicateServerCheck({ config, durableState, view: core.view }, () => core.links),
     onMayVote: () => {
       core.startStrong()
-      void core.standingReport.withdraw()
+      core.standingReport.start()
     },
     onIncarnation: (incarnation, before) => incarnationChanged(core, incarnation, before),
   })
@@ -140,6 +141,7 @@ function incarnationChanged(core: NodeCore, { replica, starts }: Incarnation, be
   core.startupCheck.verify()
   core.strong.changeIncarnation(replica)
   core.settlements.changeIncarnation()
+  core.standingReport.incarnationChanged()
   core.emitter.emit('incarnation', { replica, before })
 }
 
@@ -173,7 +175,10 @@ export function buildStartupCheck(core: NodeCore): StartupCheck {
     isStranded: core.start.isStranded && config.recoverRaft === undefined,
     isRefused: () => core.readiness.standing === 'refused',
     mayBeReady: () =>
-      core.readiness.crowdedOut === undefined && !core.standingReport.mayStand && !isHeldByOlder(),
+      core.readiness.crowdedOut === undefined &&
+      (!core.standingReport.mayStand || core.standingReport.hasGoneOn) &&
+      !isHeldByOlder(),
+    doesWithoutLoad: () => core.standingReport.mayStand && core.standingReport.hasGoneOn,
     onVerified: () => {
       core.writerIdentity.verified()
       core.presence.verified()
@@ -192,9 +197,14 @@ function possibleHolders({ config, links, overlay, swarm, view }: NodeCore): str
   return [...links.unlinked(configured), ...loadedBefore]
 }
 
-/** No standing report of this server is left. */
-export function mayMerge(core: NodeCore, hasCellChanged: boolean): void {
-  if (hasCellChanged) core.presence.changed()
-  core.gossip.opened()
-  core.startupCheck.progressed()
+export function buildStandingReport(core: NodeCore): StandingReport {
+  return new StandingReport(core, {
+    onWithdrawn: (hasCellChanged) => {
+      if (hasCellChanged) core.presence.changed()
+      core.gossip.opened()
+      core.startupCheck.progressed()
+      core.reachable.ask()
+    },
+    onGoneOn: () => core.startupCheck.progressed(),
+  })
 }

@@ -51,8 +51,8 @@ export interface MeshNodeOptions {
    */
   readonly keeper?: boolean
   /**
-   * Makes a clean stop leave a report of all that this server holds, so that retirements, restored servers, backups, rollbacks
-   * and restores of players need not wait for its return. In exchange, every start loads nothing, lets logins wait and is not
+   * Lets backups, rollbacks and restores of players go by the report that a clean stop leaves, as retirements do for every
+   * lasting server, so that they need not wait for its return. In exchange, every start loads nothing, lets logins wait and is not
    * ready until a majority of the voters has answered. It needs `role: 'member'` and a `dataDir`, and does not go with `keeper`.
    * Default false.
    *

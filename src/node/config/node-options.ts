@@ -222,7 +222,7 @@ export const NODE_OPTIONS = {
     default: false,
     inFile: true,
     meaning:
-      'true on a non-voter that is often stopped, so that retirements, restored servers, backups and rollbacks need not wait for it; it then cannot start or take logins without a majority of the voters',
+      'true on a non-voter that is often stopped, so that backups and rollbacks need not wait for it; it then cannot start or take logins without a majority of the voters',
   },
   disposable: {
     schema: v.boolean(),

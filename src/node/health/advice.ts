@@ -16,7 +16,7 @@ const SET_KEEPERS =
 
 /** Servers without a kind all may vote, so too many that are off cost the majority. */
 export const SPARE_VOTES =
-  "Give the kind 'game' (SILO_MESH_KIND=game) to each server that is often off, so that it gives up its vote at its next start."
+  "Set `kind: 'game'` (SILO_MESH_KIND=game) on each server that is often off, so that it gives up its vote at its next start."
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',
@@ -131,7 +131,7 @@ function adviseOffDuty({ servers }: HealthFacts): Advice | undefined {
   if (awaited.length === 0) return undefined
   return {
     topic: 'members',
-    message: `without ${names(awaited)}, no backup with saves is consistent, and rollbacks and retirements cannot finish`,
+    message: `without ${names(awaited)}, no backup with saves is consistent, and rollbacks cannot finish`,
     remedy:
       'Start every server before such a job, or see "Servers that are often off" in docs/operations/running.md.',
   }

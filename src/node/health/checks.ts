@@ -62,11 +62,10 @@ const bringBack = (facts: HealthFacts, server: PeerFacts) =>
 /** The remedies for the absent servers for whose reports a reclaim of rights waits. */
 function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): string[] {
   const remedies = absent.slice(0, MAX_REMEDIES).map((server) => bringBack(facts, server))
-  const hasStoppedMember = absent.some(
-    (server) => isStopped(server) && server.role === 'member' && !server.keeper,
-  )
-  if (hasStoppedMember)
-    remedies.push('With `standingReport`, a stopped member is awaited only for writes that it alone has.')
+  if (absent.some(isStopped))
+    remedies.push(
+      'A stopped server is awaited if it alone has some of those writes, or if its stop has left no standing report.',
+    )
   return [...new Set(remedies)]
 }
 
@@ -291,7 +290,7 @@ export const CHECKS = {
     if (awaitsMajority)
       yield warning(
         AWAITS_MAJORITY,
-        'This takes a few seconds. If it persists, start the voters or repair the network. Removing `standingReport` takes effect only after that.',
+        'This takes a few seconds. If it persists, start the voters or repair the network. If most of them are gone for good, see `silo-mesh raft recover --help`.',
       )
     else if (status.numberingHeld || status.standing !== 'ready')
       yield warning(

@@ -139,7 +139,7 @@ export class Monitor {
         outOfReach: this.canReach(member) ? 0n : (this.census?.outOfReach.get(serverId) ?? 0n),
         hasSilentLink: !linked && links.links.has(serverId),
         ...(view.isDisposable(serverId) && { isDisposable: true }),
-        ...(view.standingReportOf(serverId) && { hasStandingReport: true }),
+        ...(view.isKnownToBeOff(serverId) && { hasStandingReport: true }),
         linkedWith: self ? ownLinks : reported && [...reported],
       }
     })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { type Backend, MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
 
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -189,3 +190,27 @@ t.test('two servers with different homes both report it', async (t) => {
     for (const node of [a, b]) t.match(node.status().strongProblem, /two strong homes/)
   }
 })
+
+for (const [from, to] of [
+  ['mesh', 'store'],
+  ['store', 'mesh'],
+] as const)
+  t.test(
+    `a server that has stopped with a standing report follows a move from ${from} to ${to}`,
+    async (t) => {
+      await using mesh = new TestMesh()
+      const options = {
+        backend: new Store('store'),
+        strongKeys: from === 'mesh' ? 'mesh' : 'backend',
+      } as const
+      const { a, c } = await three(mesh, options)
+      await mesh.passUntil(c.stop())
+      t.ok(coreOf(a).view.standingReportOf('c'))
+      await mesh.passUntil(a.home.move(to, LONG))
+      a.storage('vault').deposit('dirt', 3)
+      await mesh.pass(10_000)
+      const back = await mesh.start('c', options)
+      await mesh.pass(20_000)
+      t.strictSame([back.home.view().place, back.storage('vault').quantity('dirt')], [to, 3n])
+    },
+  )

@@ -20,6 +20,7 @@ export function barrierOf(
     hasLeft: () => false,
     knowsRetirements: () => true,
     standingReportOf: () => undefined,
+    isOccasional: () => false,
     ...overrides,
   })
 }

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { Acknowledgements } from '../../../src/mesh/gossip/core/acknowledgements.js'
 import type { DigestMessage } from '../../../src/mesh/gossip/core/messages.js'
 import type { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
 import { CellKind } from '../../../src/state/model/cell.js'
@@ -132,4 +133,16 @@ t.test('a member cell may have been overwritten since the report', async (t) => 
   t.notOk(writes.areKnown(partition))
   partition.merge({ ...delta, from: 5, to: 9 })
   t.ok(writes.areKnown(partition))
+})
+
+t.test('stopped voters are passed only once some server has heard of the new replica', async (t) => {
+  const { partition } = withWrites(1)
+  const acknowledgements = new Acknowledgements(() => true)
+  const barrier = barrierOf('a', ['a', 'b', 'c', 'weekend'], partition, {
+    standingReportOf: (server) => ({ replica: `${server}@1`, knows: [], portions: [] }),
+    isOccasional: (server) => server === 'weekend',
+  })
+  t.strictSame(barrier.unaware(partition, acknowledgements), ['b', 'c'])
+  acknowledgements.raise('b', '', 'a@2', 1)
+  t.strictSame(barrier.unaware(partition, acknowledgements), [])
 })

@@ -3,6 +3,7 @@ import { HOLDING_PREFIX } from '../../../src/consensus/kv/group-keys.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from '../changing-mesh.js'
+import { stopWithoutReport } from '../stop-without-report.js'
 
 const worlds = ['nether']
 const HOST = { ...MEMBER, worlds }
@@ -35,7 +36,7 @@ t.test('a retirement ends although its only holder returns from a backup as the 
   const { holder, keeper, lost, mesh } = await withBackup(t)
   const catchUp = lagBehind(keeper, 'lost')
   const absent = await mesh.ready('absent')
-  await mesh.passUntil(absent.stop())
+  await mesh.passUntil(stopWithoutReport(absent))
   await mesh.passUntil(copyDirectory(coreOf(holder).environment.disk, '/backup'))
   lost.storage('vault').deposit(DIRT, 5)
   await mesh.pass(2_000)
@@ -86,7 +87,7 @@ for (const thenStops of [false, true])
       const { keeper, mesh } = await ChangingMesh.found(t, { worlds })
       const holder = await mesh.ready('holder', STANDING_HOST)
       const lost = await mesh.ready('lost', HOST)
-      await mesh.passUntil((await mesh.ready('absent')).stop())
+      await mesh.passUntil(stopWithoutReport(await mesh.ready('absent')))
       vault(lost).deposit(DIRT, 10)
       await mesh.pass(2_000)
       const catchUp = lagBehind(keeper, 'lost')
@@ -107,7 +108,7 @@ t.test('a world that has moved since the reports is folded without a member that
   const { keeper, mesh } = await ChangingMesh.found(t)
   const [holder, lost] = [await mesh.ready('holder', HOST), await mesh.ready('lost', HOST)]
   const [early, next] = [await mesh.ready('early'), await mesh.ready('next')]
-  await mesh.passUntil((await mesh.ready('absent')).stop())
+  await mesh.passUntil(stopWithoutReport(await mesh.ready('absent')))
   vault(lost).deposit(DIRT, 10)
   await mesh.pass(5_000)
   await mesh.lose('lost', keeper)

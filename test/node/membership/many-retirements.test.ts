@@ -8,13 +8,14 @@ import { answerDoctor } from '../../../src/node/health/mesh-health.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { ChangingMesh, copyDirectory, DIRT, keysOf, MEMBER } from '../changing-mesh.js'
+import { stopWithoutReport } from '../stop-without-report.js'
 
 for (const isMarked of [true, false])
   t.test(
     `a retirement takes more reports ${isMarked ? '' : 'of 0.5.0 '}than a write can compare`,
     async (t) => {
       const { keeper, mesh } = await ChangingMesh.found(t)
-      await mesh.passUntil((await mesh.ready('weekend')).stop())
+      await mesh.passUntil(stopWithoutReport(await mesh.ready('weekend')))
       await mesh.match('match', 64)
       await mesh.lose('match', keeper)
       const { store } = coreOf(keeper).registry.parts
@@ -33,7 +34,7 @@ for (const isMarked of [true, false])
 
 t.test('servers that come and go while a member is off do not report on the open retirements', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)
-  await mesh.passUntil((await mesh.ready('weekend')).stop())
+  await mesh.passUntil(stopWithoutReport(await mesh.ready('weekend')))
   for (let number = 0; number < 8; number++) await mesh.depart(await mesh.match(`match-${number}`, 1))
   await mesh.match('running', 1)
   t.strictSame(
@@ -49,7 +50,7 @@ t.test('servers that come and go while a member is off do not report on the open
 
 t.test('a name is used, left and lost again while its first retirement waits for a member', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)
-  await mesh.passUntil((await mesh.ready('weekend')).stop())
+  await mesh.passUntil(stopWithoutReport(await mesh.ready('weekend')))
   await mesh.depart(await mesh.match('arena', 1))
   await mesh.depart(await mesh.match('arena', 10))
   await mesh.match('arena', 100)

@@ -8,6 +8,7 @@ import { inspect } from '../../../src/node/inspect.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
+import { stopWithoutReport } from '../stop-without-report.js'
 import { meshAfter } from '../virtual-mesh.js'
 
 const DIRT = 'minecraft:dirt'
@@ -502,7 +503,7 @@ t.test('a leaving server stops waiting for an answer once the peers refuse it', 
 
 t.test('a leaving server learns that it has left, although all voters leave while it stalls', async (t) => {
   const { mesh, nodes } = await meshAfter(t, 8_000, 'abcdefgh', { raft: { maxVoters: 3 } })
-  await mesh.passUntil(nodes[7]!.stop())
+  await mesh.passUntil(stopWithoutReport(nodes[7]!))
   const leaver = nodes[6]!
   const { store } = coreOf(leaver).registry.parts
   const requests = t.capture(store, 'transact', store.transact.bind(store))
@@ -528,8 +529,8 @@ for (const [stalled, moment] of [
     async (t) => {
       const { mesh, nodes } = await meshAfter(t, 6_000, 'abcde')
       const [, b, c] = nodes
-      // A stopped member keeps the retirement open, so that no refused link tells the leaving server of it.
-      await mesh.passUntil(nodes[4]!.stop())
+      // An absent member keeps the retirement open, so that no refused link tells the leaving server of it.
+      await mesh.passUntil(stopWithoutReport(nodes[4]!))
       const { store } = coreOf(b).registry.parts
       const requests = t.capture(store, 'transact', store.transact.bind(store))
       const hasCome = {

@@ -131,7 +131,9 @@ t.test('one start with a majority removes the option for good', async (t) => {
   const { keeper, mesh } = await ChangingMesh.found(t)
   await mesh.passUntil((await mesh.ready('weekend', STANDING)).stop())
   await mesh.passUntil((await mesh.ready('weekend')).stop())
-  t.strictSame(keysOf(keeper, STANDING_PREFIX), [])
+  t.notOk(coreOf(keeper).view.isOccasional('weekend'))
+  await mesh.ready('weekend')
+  mesh.crash('weekend')
   const other = await mesh.match('other', 5)
   mesh.crash('keeper')
   const back = await mesh.ready('weekend')
@@ -143,34 +145,33 @@ t.test('the entry of a member goes with its retirement', async (t) => {
   await mesh.depart(await mesh.ready('left', STANDING))
   await mesh.passUntil((await mesh.ready('stopped', STANDING)).stop())
   await mesh.pass(10_000)
-  t.strictSame(keysOf(keeper, STANDING_PREFIX), ['stopped'])
+  t.strictSame(keysOf(keeper, STANDING_PREFIX), ['keeper', 'stopped'])
   await mesh.passUntil(keeper.members.retire(['stopped']))
   await mesh.pass(5_000)
-  t.strictSame(keysOf(keeper, STANDING_PREFIX), [])
+  t.strictSame(keysOf(keeper, STANDING_PREFIX), ['keeper'])
 })
 
-for (const [isStanding, expected] of [
-  [true, 64n],
-  [false, 0n],
+for (const [absent, absentOptions, expected] of [
+  ['an occasional member that has stopped', STANDING, 64n],
+  ['another member that has stopped', MEMBER, 64n],
+  ['a member that has crashed', undefined, 0n],
 ] as const)
-  t.test(
-    `a restored server reclaims ${expected} items beside a member stopped ${isStanding ? 'with' : 'without'} a report`,
-    async (t) => {
-      const { keeper, mesh } = await ChangingMesh.found(t, { keeper: false })
-      const options = { ...MEMBER, onlyCopy: true, formerGraceMs: 1_000 }
-      const weekend = await mesh.ready('weekend', isStanding ? STANDING : MEMBER)
-      const game = await mesh.ready('game', options)
-      await mesh.passUntil(copyDirectory(coreOf(game).environment.disk, '/backup'))
-      game.storage('vault').deposit(DIRT, 64)
-      await mesh.pass(1_000)
-      await mesh.passUntil(weekend.stop())
-      mesh.crash('game')
-      await mesh.ready('game', { ...options, dataDir: '/backup' })
-      await mesh.pass(30_000)
-      t.equal(await mesh.takeAll(keeper), expected)
-      t.equal(Object.keys(keeper.status().partitions[0]!.versionVector).length, isStanding ? 3 : 4)
-    },
-  )
+  t.test(`a restored server reclaims ${expected} items beside ${absent}`, async (t) => {
+    const { keeper, mesh } = await ChangingMesh.found(t, { keeper: false })
+    const options = { ...MEMBER, onlyCopy: true, formerGraceMs: 1_000 }
+    const weekend = await mesh.ready('weekend', absentOptions)
+    const game = await mesh.ready('game', options)
+    await mesh.passUntil(copyDirectory(coreOf(game).environment.disk, '/backup'))
+    game.storage('vault').deposit(DIRT, 64)
+    await mesh.pass(1_000)
+    if (absentOptions) await mesh.passUntil(weekend.stop())
+    else mesh.crash('weekend')
+    mesh.crash('game')
+    await mesh.ready('game', { ...options, dataDir: '/backup' })
+    await mesh.pass(30_000)
+    t.equal(await mesh.takeAll(keeper), expected)
+    t.equal(Object.keys(keeper.status().partitions[0]!.versionVector).length, absentOptions ? 3 : 4)
+  })
 
 t.test('a restored server does not believe the standing report in its backup', async (t) => {
   const { mesh } = await ChangingMesh.found(t, { keeper: false })

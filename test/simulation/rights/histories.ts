@@ -349,6 +349,12 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
       commit b; send b c; isolate a; wipe e; retire c e@1; wait c; round; round; round; round;
       round; round; tick c`,
   },
+  'a replacement that asks for rights beside its standing report, before it has loaded the members': {
+    needs: [],
+    steps: `start d; calm; calm; deposit a 2; calm; stop d; round; isolate a; start d; wipe d; start d;
+      link d a; wait d; commit d; send d a; grant a d 1; commit a; send a d; wipe a; retire c a@1;
+      round; round; round; round; round; round`,
+  },
   'a standing report that names a new server under a retired name': {
     needs: [],
     steps: `start e; calm; deposit c 2; round; round; wipe a; retire c a@1; round; round; round;

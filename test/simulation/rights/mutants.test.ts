@@ -9,6 +9,7 @@ import { HeardRetirements } from '../../../src/consensus/group/core/heard-retire
 import { LateLoans } from '../../../src/mesh/membership/core/late-loans.js'
 import { Retiring } from '../../../src/mesh/membership/core/retiring.js'
 import { FormerWritesBarrier } from '../../../src/mesh/membership/former-writes-barrier.js'
+import { MemberDirectory } from '../../../src/mesh/membership/members.js'
 import { MeshView } from '../../../src/mesh/membership/mesh-view.js'
 import { Retirements } from '../../../src/mesh/membership/retirements.js'
 
@@ -43,6 +44,15 @@ const DEFECTS: Record<string, (override: Override) => void> = {
   'an-heir-awaits-refused-writes': (override) =>
     override(Retiring.prototype, 'finalNumber', () => () => Number.POSITIVE_INFINITY),
   'a-stranger-may-borrow': (override) => override(MeshView.prototype, 'hasWritten', () => () => true),
+  'a-start-forgets-its-standing-report': (override) =>
+    override(MemberDirectory.prototype, 'get', (get) => {
+      return function (this: MemberDirectory, server) {
+        const record = get.call(this, server)
+        return record && { ...record, mayHaveReport: false }
+      }
+    }),
+  'a-replacement-borrows-beside-an-inherited-report': (override) =>
+    override(MeshView.prototype, 'mayBeOverlooked', () => () => false),
   'a-claim-precedes-the-member-list': (override) =>
     override(FormerWritesBarrier.prototype, 'areOthersHere', () => () => true),
   'a-claim-ignores-advertised-retirements': (override) =>

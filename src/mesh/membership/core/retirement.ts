@@ -85,14 +85,14 @@ export interface HeldPortion {
   readonly released?: ReplicaId | undefined
 }
 
-/** The record, in the strong keys, of a member that uses standing reports. */
+/** The record, in the strong keys, of a lasting member. */
 export interface Standing {
   /** The run that may leave the next report. A report that an earlier run has sent, or a copy, fails to compare. */
   readonly replica: ReplicaId
   readonly starts: number
   /** All that the member holds, for as long as it is stopped. */
   readonly report?: Holding | undefined
-  /** It comes with the report. Versions before 0.7.0 omit it, and allow logins while their report stands. */
+  /** It comes with the report of an occasional server. A member that omits it allows logins while its report stands. */
   readonly closing?: Closing | undefined
 }
 

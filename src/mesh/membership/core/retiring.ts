@@ -149,7 +149,12 @@ export class Retiring {
   private hasReturnedUnseen(server: string, mesh: SeenMesh): boolean {
     const { last } = this.entries.get(server)!
     if (!mesh.hasLeft(server) || (mesh.lastReplicaOf?.(server) ?? last) > last) return false
-    return this.present(server, mesh).some(([, { knows }]) => knows.includes(server))
+    const isLater = ({ replica }: HeldRow) => replica > last && serverOfReplica(replica) === server
+    const hasLater = ({ standing }: SeenMember) => standing?.portions.some(({ rows }) => rows.some(isLater))
+    return (
+      this.present(server, mesh).some(([, { knows }]) => knows.includes(server)) ||
+      [...mesh.members.values()].some(hasLater)
+    )
   }
 
   private named(server: string): Set<string> {

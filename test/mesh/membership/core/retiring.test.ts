@@ -293,3 +293,32 @@ t.test('a report that is larger than a frame is encoded without an error', async
   const portions = Array.from({ length: 256 }, (_, index) => ({ partition: `world:${index}`, rows }))
   t.ok(encodeHolding({ replica: 'a@1', knows: [], portions }).length > MAX_MESSAGE_BYTES)
 })
+
+t.test('a later server of the retired name is awaited if only a stopped member has met it', async (t) => {
+  const missingWith = (replica: string) => {
+    const portions = [{ partition: '', rows: [{ replica, number: 1 }] }]
+    const members = new Map<string, SeenMember>([
+      ['a', { replica: 'a@1', isAlive: true, isLasting: true }],
+      [
+        'b',
+        {
+          replica: 'b@1',
+          isAlive: false,
+          isLasting: true,
+          standing: { replica: 'b@1', knows: ['x'], portions },
+        },
+      ],
+    ])
+    const own: Holding = {
+      replica: 'a@1',
+      knows: [],
+      portions: [{ partition: '', rows: [{ replica: 'x@1', number: 1 }] }],
+    }
+    const retiring = new Retiring(
+      new Map([['x', fencedEntry('x@1', 'a', undefined)]]),
+      new Map([['x', new Map([['a', own]])]]),
+    )
+    return retiring.missing('x', { self: 'a', members, hasLeft: (server) => server === 'x' })
+  }
+  t.strictSame([missingWith('x@1'), missingWith('x@2')], [[], ['x']])
+})
