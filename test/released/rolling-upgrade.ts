@@ -14,6 +14,8 @@ const COIN = 'game:coin'
 const COINS_EACH = 100
 const PLAYERS = ['ann', 'bób', 'cid']
 const VISITS_A_STEP = 3
+/** All servers share one thread, which more visits would keep from their heartbeats on a busy machine. */
+const BETWEEN_VISITS_MS = 1_000
 
 type Roles = Pick<ServerOptions, 'found' | 'kind'>
 
@@ -60,7 +62,7 @@ class Crowd {
         this.underWay.set(player, { server, done })
         await done
       }
-      await sleep(100)
+      await sleep(BETWEEN_VISITS_MS)
     }
   }
 
@@ -91,7 +93,14 @@ export async function checkRollingUpgrade(
   const crowd = new Crowd()
   t.teardown(() => crowd.end())
   const start = async (build: Build, { name, port, roles }: (typeof places)[number]) => {
-    const options = { ...MARKET, ...roles, saves, peers, listen: { ...LOOPBACK, port } }
+    const options = {
+      ...MARKET,
+      ...roles,
+      keepEarlier: false as const,
+      saves,
+      peers,
+      listen: { ...LOOPBACK, port },
+    }
     return [name, await servers.startGame(build, name, options)] as const
   }
   const games = new Map(await Promise.all(places.map((place) => start(release, place))))
