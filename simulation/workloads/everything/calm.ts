@@ -85,12 +85,7 @@ export class Calm {
     const others = random.shuffle(run.members.filter((server) => server !== operator.steady))
     const lost = others.find((server) => this.canDoWithout([server]))
     if (!lost) return
-    const stopped = others.find(
-      (server) =>
-        server !== lost &&
-        run.options.kinds![server.number] === 'occasional' &&
-        this.canDoWithout([server, lost]),
-    )
+    const stopped = others.find((server) => server !== lost && this.canDoWithout([server, lost]))
     const replica = await operator.awaitKnown(lost)
     await visitor.bank(lost)
     await untilRetired(run, operator, run.members)
