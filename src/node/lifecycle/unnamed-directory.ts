@@ -5,10 +5,9 @@ import type { Environment } from '../../base/ports/environment.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import { namingCommand, writeClusterFile } from '../../durable/commit/cluster-file.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
-import { FIRST_LOAD_FEATURE } from '../../mesh/link/admission.js'
 import type { Hello, Refusal } from '../../mesh/link/hello.js'
 import type { Link } from '../../mesh/link/link.js'
-import { BLANK, groupFeature, originIn } from '../../mesh/link/restores.js'
+import { groupFeature, originIn } from '../../mesh/link/restores.js'
 import { MemberDirectory, type MemberRecord } from '../../mesh/membership/members.js'
 import { alertOf } from '../alert.js'
 import type { NodeConfig } from '../config/config.js'
@@ -24,7 +23,7 @@ const UNPROVEN: Refusal = {
 /**
  * A data directory that does not name its mesh, because it is new or was written before 1.1.0. This very start may be the one with
  * the wrong settings, so a directory with members takes the name only from one of those. Until then it exchanges no data with
- * a server or a backend that has data of unknown origin.
+ * a server or a backend of unknown origin.
  */
 export class UnnamedDirectory {
   /** Settles when no write of the name is under way. */
@@ -43,14 +42,16 @@ export class UnnamedDirectory {
     this.members = new Map([...stored].filter(([server]) => server !== settings.serverId))
   }
 
-  /** Names a directory that knows no other member at once, and then returns undefined. */
+  /** Names a directory that knows no other lasting member at once, and then returns undefined. No other may ever return with its key. */
   static async open(
     settings: Settings,
     environment: Environment,
     state: DurableState,
   ): Promise<UnnamedDirectory | undefined> {
     const directory = new UnnamedDirectory(settings, environment, state)
-    if (directory.members.size > 0) return directory
+    const isLasting = ({ memoryOnly, retireAfterMs }: MemberRecord) =>
+      !memoryOnly && retireAfterMs === undefined
+    if ([...directory.members.values()].some(isLasting)) return directory
     await directory.record()
     return undefined
   }
@@ -93,10 +94,13 @@ export class UnnamedDirectory {
     return member !== undefined && sameBytes(member.publicKey, publicKey)
   }
 
-  /** That is so for a server without data, for one whose writes are here, and for one that has joined this Raft group meanwhile. */
+  /**
+   * That is so for a server whose writes are here, and for one that has joined this Raft group meanwhile. A server without data
+   * could load another mesh later, and relay between the two.
+   */
   private bringsNothingForeign({ features, replicaId }: Hello): boolean {
     const origin = originIn(features)
-    if ((origin === BLANK && features.includes(FIRST_LOAD_FEATURE)) || this.knows(replicaId)) return true
+    if (this.knows(replicaId)) return true
     const group = this.state.raftDisk.belongsTo || this.state.raftDisk.formerGroup
     return group !== '' && [false, true].some((isFormer) => origin === groupFeature(group, isFormer))
   }

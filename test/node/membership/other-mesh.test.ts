@@ -95,17 +95,31 @@ t.test(
   'while its members are off, an older directory works with later servers, which cannot name it',
   async (t) => {
     const { forgetName, live, mesh, nameIn } = await networks(t)
+    // As under 1.0.0, its last run leaves no standing report.
+    await mesh.passUntil((await mesh.start('mine', live.options)).ready)
+    await mesh.pass(1_000)
+    mesh.crash('mine')
     const later = await mesh.start('later', live.options)
     await mesh.pass(10_000)
     await mesh.passUntil(live.node.stop())
     later.storage('guild').deposit('diamond', 2)
     forgetName('mine')
     const mine = await mesh.start('mine', { ...LIVE, peers: [later.address] })
-    const blank = await mesh.start('blank', { ...LIVE, peers: [mine.address] })
     await mesh.pass(30_000)
-    t.strictSame([diamondsOn(mine), diamondsOn(blank), nameIn('mine')], [7n, 7n, undefined])
+    t.strictSame([diamondsOn(mine), nameIn('mine')], [7n, undefined])
   },
 )
+
+t.test('a new server relays nothing between an older directory and another mesh', async (t) => {
+  const { forgetName, mesh, staging } = await networks(t)
+  forgetName('mine')
+  const blank = await mesh.start('blank', { ...STAGING, peers: ['ws://mine:7000'] })
+  const mine = await mesh.start('mine', { ...STAGING, listen: { host: 'mine', port: 7000 }, peers: [] })
+  await mesh.pass(10_000)
+  await mesh.start('relay', { ...STAGING, peers: [blank.address, staging.node.address] })
+  await mesh.pass(30_000)
+  t.strictSame([diamondsOn(mine), diamondsOn(staging.node)], [5n, 1_000n])
+})
 
 t.test('an older directory refuses the backend of another mesh', async (t) => {
   const common = { backend: new MemoryBackend(), found: false }
