@@ -205,7 +205,16 @@ export class Server {
       startsOf: (name) => heard(name)?.disk.starts,
       rival: undefined,
     }
-    const stopped = new StoppedMembers({ directory, durable, logger, partitions, records, store })
+    const intactSince = () => 0
+    const stopped = new StoppedMembers({
+      directory,
+      durable,
+      intactSince,
+      logger,
+      partitions,
+      records,
+      store,
+    })
     const knowsRetirements = () =>
       this.heardRetirements.areApplied({ groupId: GROUP_ID, revision: store.revision, isGone: () => false })
     const none = () => undefined

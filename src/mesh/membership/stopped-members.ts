@@ -18,6 +18,8 @@ const READ_MS = 2_000
 export interface StoppedMembersOptions {
   readonly store: Pick<StrongKeys, 'barrier' | 'get'>
   readonly records: Pick<RetirementRecords, 'standing'>
+  /** The first revision since which the strong keys have lost no write. It is infinite until this server's copy is current. */
+  readonly intactSince: () => number
   readonly directory: MemberDirectory
   readonly partitions: Pick<Partitions, 'byName' | 'gone' | 'shared'>
   /** The highest sequence number of a replica that is durable in this server's journal. */
@@ -44,10 +46,12 @@ export class StoppedMembers {
    * the strong keys in its write, or use `confirmedReportOf`.
    */
   reportOf(member: string): Holding | undefined {
-    const { directory, partitions, records } = this.options
+    const { directory, intactSince, partitions, records, store } = this.options
     const report = records.standing.get(member)?.report
     if (report === undefined || report.replica !== directory.get(member)?.replica) return undefined
-    // Every start writes the member's cell. That exposes a report which a recovery of the Raft group has brought back.
+    // A recovery of the Raft group, or a backend that has lost data, may have undone the withdrawal of an earlier report.
+    if ((store.get(STANDING_PREFIX + member)?.modRevision ?? 0) < intactSince()) return undefined
+    // Every start writes the member's cell, even a start that withdraws nothing because it is of an earlier release.
     const hasRunSince =
       partitions.shared.known(report.replica) > numberIn(report.portions, SHARED_PARTITION, report.replica)
     return hasRunSince ? undefined : report

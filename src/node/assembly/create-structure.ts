@@ -187,6 +187,8 @@ export function createStructure(options: StructureOptions): Structure {
   const { partitions } = durableState
   const stoppedMembers = new StoppedMembers({
     ...{ logger, partitions, records, store },
+    intactSince: () =>
+      freshness.isCurrent ? historyOf(home, durableState).firstRevision : Number.POSITIVE_INFINITY,
     directory: options.directory,
     durable: (partition, replica) =>
       replica === durableState.incarnation.replica

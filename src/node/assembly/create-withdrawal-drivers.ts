@@ -51,6 +51,7 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
       insertions: durableState.checkpoints.insertions,
       rationing: rationingConditions(parts, partition),
       isCertain: () => !durableState.committer.numberingHeld,
+      isMerging: parts.isMerging,
       ...memberConditions(view, partition, acknowledgements),
       knowsNames: parts.knowsRenames,
       isHeldByAll: (number) => {
@@ -72,7 +73,8 @@ function driverOptions(parts: NodeParts, presence: Presence): WithdrawalDriversO
     isStuck: () => parts.disk.health.isStuck,
     isLoading: parts.isLoading,
     hasNotLoaded: parts.hasNotLoaded,
-    canGiveRights: () => durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld,
+    canGiveRights: () =>
+      durableState.journalStatus === 'ok' && !durableState.committer.numberingHeld && parts.isMerging(),
     receivers: (partition) => view.heirs(parts.gossip.replicator.peers.keys(), partition.name),
     areMoreExpected: () => view.expectsRecords(parts.gossip.replicator.peers.keys()),
     keepers: (partition) =>

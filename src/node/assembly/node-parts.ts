@@ -33,6 +33,8 @@ export interface NodeParts {
   readonly gossip: GossipDriver
   /** Whether local writes can reach the journal, without which neither rights nor items may move. */
   readonly canWrite: () => boolean
+  /** False while a standing report of this server may stand. */
+  readonly isMerging: () => boolean
   /** Whether this server's standing is 'loading'. */
   readonly isLoading: () => boolean
   /** Whether this server has never loaded the partition. */

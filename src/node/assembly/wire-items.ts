@@ -20,6 +20,7 @@ export function nodeParts(core: NodeCore, names: RenamedIds): NodeParts {
     recorder: core.recorder,
     disk: core.disk,
     canWrite: () => core.isWritable,
+    isMerging: () => !core.standingReport.mayStand,
     isLoading: () => core.readiness.standing === 'loading' || (names.areInDoubt && core.freshness.isAwaited),
     hasNotLoaded: (partition) => !core.hasCopyOf(partition),
     succession: {

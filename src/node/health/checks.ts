@@ -286,11 +286,17 @@ export const CHECKS = {
     yield* heldUpRecoveries(facts)
   },
 
-  *replication({ awaitsMajority, status }) {
+  *replication({ awaitsMajority, servers, status }) {
+    const waiting = servers.filter((server) => server.mayHaveReport && !isAway(server))
     if (awaitsMajority)
       yield warning(
         AWAITS_MAJORITY,
         'This takes a few seconds. If it persists, start the voters or repair the network. If most of them are gone for good, see `silo-mesh raft recover --help`.',
+      )
+    else if (status.standing === 'loading' && waiting.length > 0)
+      yield warning(
+        `this server cannot catch up while ${names(waiting)} waits for a majority of the Raft group, after a clean stop`,
+        'Start the voters or repair the network. If most of them are gone for good, stop that server, and see `silo-mesh raft recover --help`.',
       )
     else if (status.numberingHeld || status.standing !== 'ready')
       yield warning(

@@ -26,6 +26,8 @@ export interface PeerFacts extends MemberStatus {
   readonly linkedWith: readonly string[] | undefined
   readonly isDisposable?: boolean
   readonly hasStandingReport?: boolean
+  /** Whether its last stop may have left a standing report that it has yet to withdraw. */
+  readonly mayHaveReport?: boolean
 }
 
 /** What the verdict, the metrics and the dashboard are all derived from, so that they cannot disagree. */

@@ -263,7 +263,10 @@ export class StandingReport {
       }
       await durableState.whenAllDurable()
       if (!(await this.write()))
-        config.logger[level]({}, `${NOT_LEFT}, because another process has used its name`)
+        config.logger[level](
+          {},
+          `${NOT_LEFT}, because another process has used its name, or the strong keys have lost its entry`,
+        )
     } catch (error) {
       if (!(error instanceof SiloMeshError)) throw error
       config.logger[level]({ error }, NOT_LEFT)

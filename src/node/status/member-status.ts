@@ -20,7 +20,7 @@ export interface MemberStatus {
   readonly flaps: number
   /** The server's role. `node.raft.view()` shows which servers currently vote. */
   readonly role: ServerRole
-  /** Whether it runs with `keeper: true`, or last did if it is away. False once it has left the mesh for good. */
+  /** Whether it is a keeper, or last was if it is away. False once it has left the mesh for good. */
   readonly keeper: boolean
   /** Whether it is a new server that has yet to load the storages. No write at `QUORUM` waits for it meanwhile. */
   readonly loading: boolean

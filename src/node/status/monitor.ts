@@ -140,6 +140,7 @@ export class Monitor {
         hasSilentLink: !linked && links.links.has(serverId),
         ...(view.isDisposable(serverId) && { isDisposable: true }),
         ...(view.isKnownToBeOff(serverId) && { hasStandingReport: true }),
+        ...(!self && this.core.directory.get(serverId)?.mayHaveReport && { mayHaveReport: true }),
         linkedWith: self ? ownLinks : reported && [...reported],
       }
     })

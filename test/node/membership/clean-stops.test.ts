@@ -1,10 +1,12 @@
 // The standing reports of servers that are not occasional (F10).
 
 import t, { type Test } from 'tap'
+import { MemoryBackend } from '../../../src/backends/memory/memory-backend.js'
 import { answerDoctor } from '../../../src/node/health/mesh-health.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
-import { TestMesh } from '../../../src/testing.js'
+import { TestMesh, type TestNodeOptions } from '../../../src/testing.js'
+import { findingsOf } from '../../findings.js'
 import { ChangingMesh, copyDirectory, DIRT, MEMBER } from '../changing-mesh.js'
 
 const KEEPER = { keeper: true } as const
@@ -172,4 +174,70 @@ t.test('players log in on a server that returns without a majority, but no pod r
   ann.session.storage('vault').insert(GEM, 64)
   await t.rejects(mesh.passUntil(ann.session.save()), { code: 'NO_LASTING_SERVER' })
   mesh.heal()
+})
+
+t.test('a server that merges nothing lends nothing, since it could keep no copy of the take', async (t) => {
+  const { keeper, mesh } = await ChangingMesh.found(t, { keeper: false })
+  const other = await mesh.ready('other')
+  const game = await mesh.ready('game')
+  game.storage('vault').deposit(DIRT, 5)
+  await mesh.pass(1_000)
+  for (const node of [game, keeper]) await mesh.passUntil(node.stop())
+  await mesh.ready('game')
+  t.equal(await mesh.takeAll(other), 0n)
+  await mesh.ready('keeper', { keeper: false })
+  await mesh.pass(5_000)
+  t.equal(await mesh.takeAll(other), 5n)
+})
+
+for (const loss of ['recovered group', 'emptied backend'])
+  t.test(`a report that a ${loss} brings back excuses nobody`, async (t) => {
+    const mesh = new TestMesh()
+    t.teardown(() => mesh.stop())
+    let shared: TestNodeOptions =
+      loss === 'emptied backend' ? { backend: new MemoryBackend(), found: false } : {}
+    async function start(name: string, options: TestNodeOptions) {
+      const node = await mesh.start(name, { ...shared, ...options })
+      await mesh.pass(15_000)
+      return node
+    }
+    const takeAll = async (node: MeshNode) =>
+      (await mesh.passUntil(node.storage('vault').take(DIRT, 90))).amount
+    const lost = await start('lost', KEEPER)
+    await start('also-lost', KEEPER)
+    const survivor = await start('survivor', { keeper: false })
+    const game = await start('game', MEMBER)
+    lost.storage('vault').deposit(DIRT, 90)
+    await mesh.pass(8_000)
+    await mesh.passUntil(game.stop())
+    await mesh.pass(1_000)
+    await mesh.passUntil(survivor.stop())
+    const again = await start('game', MEMBER)
+    t.equal(await takeAll(again), 90n)
+    await mesh.pass(2_000)
+    await mesh.passUntil(again.stop())
+    for (const server of ['lost', 'also-lost']) mesh.crash(server)
+
+    if (shared.backend) shared = { ...shared, backend: new MemoryBackend() }
+    const heir = await start('survivor', {
+      keeper: false,
+      ...(!shared.backend && { recoverRaft: 'accept-data-loss' }),
+    })
+    await start('new', KEEPER)
+    await mesh.passUntil(heir.members.retire(['lost', 'also-lost']))
+    await mesh.pass(30_000)
+    t.equal(await takeAll(heir), 0n)
+    t.match(heir.status().retiring, [{ waitsFor: ['game'] }, { waitsFor: ['game'] }])
+  })
+
+t.test('the replacement of the only voter names the server that keeps it loading', async (t) => {
+  const { mesh } = await ChangingMesh.found(t)
+  await mesh.passUntil((await mesh.ready('other', KEEPER)).stop())
+  mesh.crash('keeper')
+  const other = await mesh.start('other', KEEPER)
+  await mesh.pass(20_000)
+  other.members.releaseName('keeper')
+  const replacement = await mesh.start('keeper', { ...KEEPER, dataDir: '/new' })
+  await mesh.pass(30_000)
+  t.match(findingsOf(replacement, 'replication'), [{ message: /while other waits/, remedy: /raft recover/ }])
 })

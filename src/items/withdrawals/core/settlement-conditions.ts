@@ -16,6 +16,8 @@ export interface SettlementConditions {
    * settled.
    */
   isCertain(): boolean
+  /** Whether this server merges the writes of others. Otherwise it lends nothing, since nobody might keep a copy of the borrower's takes. */
+  isMerging(): boolean
   /** Whether this server holds every write of its former incarnations that any server knows of, and no heir can settle their withdrawals unawares. */
   knowsFormer(): boolean
   /**
@@ -72,6 +74,7 @@ export const ALL_CERTAIN: SettlementConditions = {
     reportOneOffs: () => undefined,
   },
   isCertain: () => true,
+  isMerging: () => true,
   knowsFormer: () => true,
   isSuperseded: () => false,
   hasWritten: () => true,

@@ -273,7 +273,7 @@ export class Settlement implements RowHolder {
   /** The spendable rights that may also go to another server, which fresh deposits may not. */
   grantable(entry: EntryRow): Quantity {
     const rights = this.spendable(entry)
-    return this.conditions.isCertain() ? rights : lesser(rights, 0)
+    return this.conditions.isCertain() && this.conditions.isMerging() ? rights : lesser(rights, 0)
   }
 
   /** Returns the quantity minus the rights stranded on superseded replicas. */
