@@ -200,6 +200,7 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.same(advised({ b: { ...holder, ...dead } }), [], 'a crash is no stop')
   t.same(advised({ raft, b: stopped }), [])
   t.match(advise(facts({ a: {} })), [{ topic: 'keepers', message: /has no keeper/ }])
+  t.same(advised({ a: {}, status: { standing: 'loading' } }), [], 'a new mesh has yet to get them')
   t.same(advised({ servers: [server('a')], raft }), [], 'a single server needs none')
   t.same(advised({ raft, a: {}, b: holder }), ['keeper: true'])
   t.same(advised({ raft, a: {}, b: { ...holder, keeper: true } }), ['keeper: true'])

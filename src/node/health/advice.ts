@@ -82,9 +82,10 @@ export function adviseUncheckedStores(stores: readonly StoreLabel[], unchecked: 
 
 const names = (servers: readonly PeerFacts[]) => servers.map(({ serverId }) => serverId).join(', ')
 
-function adviseKeepers({ servers }: HealthFacts): Advice | undefined {
+function adviseKeepers({ servers, status }: HealthFacts): Advice | undefined {
   const holders = servers.filter((server) => isStopped(server) && server.outOfReach > 0n)
-  if (holders.length === 0) return adviseFirstKeepers(servers)
+  // A server without a kind becomes a keeper only once it has loaded.
+  if (holders.length === 0) return status.standing === 'ready' ? adviseFirstKeepers(servers) : undefined
   const items = holders.reduce((sum, { outOfReach }) => sum + outOfReach, 0n)
   const remedy = servers.some((server) => server.keeper && !isAway(server))
     ? 'Run `silo-mesh hand-over` before a long downtime, since a stop gives the keepers only what it can in five seconds.'
