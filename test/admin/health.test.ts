@@ -204,7 +204,7 @@ t.test('advice follows from what a stop has cost', async (t) => {
   t.same(advised({ servers: [server('a')], raft }), [], 'a single server needs none')
   t.same(advised({ raft, a: {}, b: holder }), ['keeper: true'])
   t.same(advised({ raft, a: {}, b: { ...holder, keeper: true } }), ['keeper: true'])
-  t.same(advised({ raft, b: holder, c: { keeper: true } }), ['silo-mesh hand-over'])
+  t.same(advised({ raft, b: holder, c: { keeper: true } }), ['hand-over'])
   t.same(advised({ b: stopped }), ["kind: 'game'"])
   t.same(advised({ b: stopped, raft: { peers: voters(...'abcde') } }), [])
   t.match(advise(facts({ b: stopped, c: dead })), [{ message: /with b stopped.* no majority/ }])

@@ -131,7 +131,10 @@ export class HandOver {
   async giveRights(patienceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { environment, partitions } = this.options
     const latestMs = environment.clock.monotonicMs() + patienceMs
-    await this.hearKeepers(Math.min(patienceMs, HAND_OVER_MS))
+    // A split that begins now leaves no candidate, but may end within the caller's own limit.
+    if (Number.isFinite(patienceMs) && this.candidates().every((all) => all.length > 0))
+      await this.until(() => this.candidates().every((all) => this.able(all).length > 0), patienceMs)
+    await this.hearKeepers(HAND_OVER_MS, latestMs)
     this.untilMs = Math.min(latestMs, environment.clock.monotonicMs() + HAND_OVER_MS)
     const isGiven = await this.giveAll()
     environment.probe?.handOverEnded?.({
@@ -198,11 +201,18 @@ export class HandOver {
   }
 
   /** Waits until each partition has a receiver that can be trusted with rights, and briefly for the remaining keepers. */
-  private async hearKeepers(forMs: number): Promise<void> {
+  private async hearKeepers(forMs: number, latestMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { clock } = this.options.environment
+    const untilAll = (holds: (all: ReplicaId[]) => boolean, ms: number) =>
+      this.until(() => this.candidates().every(holds), Math.min(ms, latestMs - clock.monotonicMs()))
+    await untilAll((all) => all.length === 0 || this.able(all).length > 0, forMs)
+    await untilAll((all) => this.able(all).length === all.length, LAST_KEEPER_MS)
+  }
+
+  /** For each partition, the servers that could be given its rights. */
+  private candidates(): ReplicaId[][] {
     const { keepers, partitions, receivers } = this.options
-    const candidates = () => [...partitions.values()].map((each) => [...keepers(each), ...receivers(each)])
-    await this.until(() => candidates().every((all) => all.length === 0 || this.able(all).length > 0), forMs)
-    await this.until(() => candidates().every((all) => this.able(all).length === all.length), LAST_KEEPER_MS)
+    return [...partitions.values()].map((each) => [...keepers(each), ...receivers(each)])
   }
 
   /** Leaves out the keepers that have acknowledged no write since the hand-over began, or have ceased to. */

@@ -16,7 +16,7 @@ const SET_KEEPERS =
 
 /** Servers without a kind all may vote, so too many that are off cost the majority. */
 export const SPARE_VOTES =
-  "Set `kind: 'game'` (SILO_MESH_KIND=game) on each server that is often off, so that it gives up its vote at its next start."
+  "Set `kind: 'game'` (SILO_MESH_KIND=game) on each server that is often off, so that it gives up its vote at its next start. Let three voters remain, or one, because two survive the stop of neither."
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',
@@ -88,7 +88,7 @@ function adviseKeepers({ servers, status }: HealthFacts): Advice | undefined {
   if (holders.length === 0) return status.standing === 'ready' ? adviseFirstKeepers(servers) : undefined
   const items = holders.reduce((sum, { outOfReach }) => sum + outOfReach, 0n)
   const remedy = servers.some((server) => server.keeper && !isAway(server))
-    ? 'Run `silo-mesh hand-over` before a long downtime, since a stop gives the keepers only what it can in five seconds.'
+    ? 'Before its next long downtime, run the command `hand-over` on that server while another keeper stays. A stop gives only what it can in five seconds, and nothing to keepers that stop too.'
     : SET_KEEPERS
   const cause = holders.every(({ status }) => status === 'left') ? 'stop' : 'absence'
   return {

@@ -16,7 +16,7 @@ async function lineOf(t: Test, names: string, options: (name: string) => TestNod
   const nodes: MeshNode[] = []
   for (const [index, name] of [...names].entries()) {
     const peers = nodes.slice(-1).map(({ address }) => address)
-    nodes.push(await mesh.start(name, { peers, ...options(name) }))
+    nodes.push(await mesh.start(name, { peers, keeper: false, ...options(name) }))
     for (const other of names.slice(0, Math.max(0, index - 1))) mesh.cut(name, other)
   }
   await mesh.pass(15_000)
@@ -111,6 +111,7 @@ for (const [name, operation] of Object.entries(NEEDS_EVERY_SERVER))
     const { mesh, nodes } = await meshAfter(t, 5_000, 'abc')
     mesh.cut('b', 'c')
     await t.resolves(mesh.passUntil(operation(nodes[1])), 'if it began before the silence was noticed')
+    await until(() => coreOf(nodes[1]).gossip.silence.isSilent('c'), { mesh })
     await t.resolves(mesh.passUntil(operation(nodes[1])), 'and afterwards')
     t.ok(coreOf(nodes[1]).gossip.silence.isSilent('c'), 'the link is still open')
     mesh.heal()

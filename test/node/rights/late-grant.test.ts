@@ -62,7 +62,7 @@ t.test('a retirement that a recovery of the group brings back ends again', async
 for (const stops of [false, true])
   t.test(`a retirement awaits the grant of a ${stops ? 'stopped' : 'running'} lender`, async (t) => {
     const mesh = new ChangingMesh(t)
-    const heir = await mesh.ready('heir', {})
+    const heir = await mesh.ready('heir', { keeper: false })
     const options = { ...MEMBER, standingReport: stops }
     const lender = await mesh.ready('lender', options)
     lender.storage('vault').deposit(DIRT, 10)
@@ -239,5 +239,6 @@ t.test('an open withdrawal that a retirement has overlooked goes with its server
   catchUp()
   mesh.heal()
   await until(() => phaseOf(stranger), { is: 'over', mesh })
+  await mesh.pass(1_000)
   t.equal(open(), 0)
 })

@@ -132,7 +132,7 @@ t.test(
     for (const side of [vault, other]) t.equal(side.insert('stone', 1_000).amount, 60n)
     mesh.heal()
     await mesh.pass(10_000)
-    other.withdrawNow('stone', 1)
+    await mesh.passUntil(other.withdraw('stone', 1))
     await mesh.pass(1_000)
     t.match(vault.totals(), { items: 159n, excess: { items: 59n } })
     t.match(reports, {
