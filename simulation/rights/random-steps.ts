@@ -48,6 +48,7 @@ export class RandomSteps {
         ? this.inTurn(OCCASIONAL, 'stop')
         : this.comesBack('start', OCCASIONAL),
     () => this.stopOrReturn(),
+    () => this.loadUnheard(VICTIM),
     () => this.returnAside(this.random.pick(['b', 'd']), VICTIM),
   ]
 
@@ -211,6 +212,28 @@ export class RandomSteps {
     yield* this.maybe(this.inTurn(at, random.pick(['isolate', 'isolate', 'kill'] as const)))
     yield* this.inTurn(at, 'wait', 'tick')
     yield* this.maybe(this.inTurn(at, 'age', 'tick', 'commit', 'commit', 'tick', 'commit'))
+  }
+
+  /** A replacement loads and is cut off before any of its writes has left, and the others retire its predecessor. */
+  private *loadUnheard(at: string): Iterable<Step> {
+    const { mesh, random } = this
+    const others = VOTERS.filter((name) => name !== at)
+    yield* [
+      { kind: 'deposit', at, amount: 2 },
+      { kind: 'round' },
+      ...this.inTurn(at, 'wipe', 'start'),
+    ] as const
+    for (const to of others) yield { kind: 'link', at, to }
+    for (const peer of others)
+      for (const { replica } of mesh.running.get(peer)?.partition.replicas() ?? [])
+        yield { kind: 'send', at: peer, to: at, replica }
+    yield* this.inTurn(at, 'wait', 'isolate', 'tick')
+    yield* this.maybe(this.inTurn(random.pick(others), 'crash'))
+    yield* [
+      { kind: 'link', at: others[0]!, to: others[1]! } as const,
+      { ...this.retire(at), at: random.pick(others) },
+    ]
+    for (let left = random.integer(0, MAX_ROUNDS); left > 0; left--) yield { kind: 'round' }
   }
 
   /** A server joins through one member and deals with it, before any other hears of it. */
