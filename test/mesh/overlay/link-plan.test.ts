@@ -98,12 +98,13 @@ t.test('a host links with another one while the only hub of its world is stalled
   t.same(wantedWhile([hub]), [true, true])
 })
 
-t.test('keepers are hubs after the other lasting servers, unless they are preferred', async (t) => {
+t.test('named keepers are hubs after the other lasting servers, unless they are preferred', async (t) => {
   const kinds = {
     keeper: { keeper: 'keeping' },
     preferred: { keeper: 'keeping', hub: 'prefer' },
     disposable: { retireAfterMs: 1 },
     memory: { memoryOnly: true },
+    equal: { keeper: 'keeping', isUnplanned: true },
     game: {},
   } as const
   const records = Object.entries(kinds).map(([server, kind], age) => {
@@ -118,6 +119,6 @@ t.test('keepers are hubs after the other lasting servers, unless they are prefer
   })
   const { hubs, seats } = rank(new Map(records), 2, () => false)!
   const names = (ranked: typeof hubs) => ranked.map(({ server }) => server)
-  t.strictSame(names(hubs), ['preferred', 'game', 'keeper', 'disposable', 'memory'])
+  t.strictSame(names(hubs), ['preferred', 'equal', 'game', 'keeper', 'disposable', 'memory'])
   t.ok(names(seats).indexOf('keeper') < names(seats).indexOf('game'), 'the votes go by seniority')
 })

@@ -20,6 +20,7 @@ interface RankedRecord {
   readonly memoryOnly: boolean
   readonly hub?: HubWish | undefined
   readonly keeper?: string | undefined
+  readonly isUnplanned?: boolean
   /** It is set on a disposable server. */
   readonly retireAfterMs?: number | undefined
 }
@@ -42,7 +43,7 @@ export interface Ranking {
 
 /**
  * Returns undefined for a mesh that stays flat. Servers rank by seniority, so that a newcomer never displaces a hub
- * and sends its edges looking for another. Keepers follow the other lasting servers, because they already
+ * and sends its edges looking for another. Named keepers follow the other lasting servers, because they already
  * take everybody's idle rights and ledger lines.
  */
 export function rank(
@@ -77,9 +78,9 @@ export function rank(
   return { hubCount, hubs, seats, flatServers }
 }
 
-function reluctanceOf({ keeper, memoryOnly, retireAfterMs }: RankedRecord): number {
+function reluctanceOf({ isUnplanned, keeper, memoryOnly, retireAfterMs }: RankedRecord): number {
   if (memoryOnly || retireAfterMs !== undefined) return 2
-  return keeper === undefined ? 0 : 1
+  return keeper === undefined || isUnplanned ? 0 : 1
 }
 
 function compare(left: string, right: string): number {
