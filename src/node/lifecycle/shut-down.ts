@@ -103,7 +103,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
   if (core.keepers.isStopAnnounced && !keepRights) await core.keepers.awaitOtherStops()
-  if (awaitsNumbering(core)) await untilNumbering(core)
+  const mayHandOver = !keepRights && !core.membershipError && core.view.hasOtherKeepers()
+  if (awaitsNumbering(core, mayHandOver)) await untilNumbering(core, mayHandOver)
   if (core.duplicates.isSettling) await core.duplicates.settle()
   const isForGood =
     (options.depart === true && staysBecause === undefined) || core.config.dataDir === undefined
@@ -186,17 +187,19 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   return options.depart ? unfinished : 'it was already stopping. Start it again, and repeat `silo-mesh leave`'
 }
 
-/** A write without a number cannot be sent, and a memory-only server has no next start that could number it. */
-function awaitsNumbering({ config, durableState, links }: ShutDownParts): boolean {
-  return config.dataDir === undefined && durableState.committer.numberingHeld && links.links.size > 0
+/** A write without a number cannot be sent. A memory-only server has no next start that could number it, and a hand-over cannot wait for one. */
+function awaitsNumbering({ config, durableState, links }: ShutDownParts, mayHandOver: boolean): boolean {
+  const isNeeded = config.dataDir === undefined || mayHandOver
+  return isNeeded && durableState.committer.numberingHeld && links.links.size > 0
 }
 
 /** Numbering begins at the latest when the grace time for absent peers is over. */
-async function untilNumbering(core: ShutDownParts): Promise<void> {
+async function untilNumbering(core: ShutDownParts, mayHandOver: boolean): Promise<void> {
   const { clock, scheduler } = core.environment
-  const waitMs = NUMBERING_MS + (unnumberedWrites(core) > 0 ? core.config.rejoinGraceMs : 0)
+  const waitMs = NUMBERING_MS + (mayHandOver || unnumberedWrites(core) > 0 ? core.config.rejoinGraceMs : 0)
   const endMs = clock.monotonicMs() + waitMs
-  while (awaitsNumbering(core) && clock.monotonicMs() < endMs) await pause(scheduler, LOOK_EVERY_MS)
+  while (awaitsNumbering(core, mayHandOver) && clock.monotonicMs() < endMs)
+    await pause(scheduler, LOOK_EVERY_MS)
 }
 
 function reportDropped(core: ShutDownParts): void {

@@ -70,6 +70,16 @@ t.test('a keeper that is about to stop still lends', async (t) => {
   await mesh.passUntil(stopping)
 })
 
+t.test('a server that is stopped just after its restart from a crash hands over too', async (t) => {
+  const { mesh, nodes, start } = await games(t, 'abc')
+  await fill(mesh, nodes)
+  mesh.crash('c')
+  await start('c')
+  t.ok(nodes.c!.status().numberingHeld)
+  await mesh.passUntil(nodes.c!.stop())
+  t.equal(await takeAll(mesh, nodes.a!), 360)
+})
+
 t.test('keepers that are stopped within a second keep their shares', async (t) => {
   const { mesh, nodes } = await games(t, 'abc')
   await fill(mesh, nodes)
