@@ -1,8 +1,12 @@
 import t, { type Test } from 'tap'
-import type { MeshNode } from '../../../src/index.js'
-import type { TestNodeOptions } from '../../../src/testing.js'
+import { writeTextFile } from '../../../src/base/util/text-file.js'
+import { MemoryBackend, type MeshNode } from '../../../src/index.js'
+import { coreOf } from '../../../src/node/internals.js'
+import { RESTORED_ALONE_NAME } from '../../../src/node/lifecycle/restored-directory.js'
+import type { TestMesh, TestNodeOptions } from '../../../src/testing.js'
 import { findingsOf } from '../../findings.js'
 import { until } from '../../until.js'
+import { VirtualServers } from '../provider/virtual-servers.js'
 import { virtualMesh } from '../virtual-mesh.js'
 
 const at = (x: number) => ({ storage: 'vault', world: 'overworld', position: { x, y: 64, z: 0 } })
@@ -125,13 +129,37 @@ t.test(
   },
 )
 
+t.test('new servers found nothing beside one that was restored without its mesh', async (t) => {
+  const { groups, mesh, nodes, start } = network(t)
+  const { disk } = coreOf(await start('c', 'abc')).environment
+  await mesh.passUntil(writeTextFile(disk, { directory: '/data', name: RESTORED_ALONE_NAME }, ''))
+  await mesh.passUntil(nodes.get('c')!.stop())
+  for (const name of 'abc') await start(name, 'abc')
+  await mesh.pass(20_000)
+  t.same(groups(), [''])
+  t.match(nodes.get('a')!.status().strongProblem, /needs c, and a server takes no part if it is restored/)
+})
+
+t.test('strong keys in a backend stay there, although the servers share their peers', async (t) => {
+  const { mesh, nodes, start } = network(t, { backend: new MemoryBackend(), strongKeys: 'backend' })
+  for (const name of 'ab') await start(name, 'ab')
+  await mesh.pass(20_000)
+  await mesh.passUntil(nodes.get('a')!.anchors.create(at(1)))
+  for (const node of nodes.values())
+    t.same([node.raft.view(), node.status().strongProblem], [undefined, undefined])
+})
+
 /** Two meshes with the same name and secret, which a further server then joins. */
-async function meet(t: Test, use: (node: MeshNode) => Promise<unknown>, useOther?: typeof use) {
+async function meet(
+  t: Test,
+  use: (node: MeshNode, mesh: TestMesh) => Promise<unknown>,
+  useOther?: typeof use,
+) {
   const { mesh, nodes, oneGroup, start } = network(t)
   for (const name of 'ab') await start(name, 'ab')
   for (const name of 'wxyz') await start(name, 'wxyz')
   const [small, large] = [await oneGroup('ab'), await oneGroup('wxyz')]
-  await mesh.passUntil(Promise.all([use(nodes.get('a')!), useOther?.(nodes.get('w')!)]))
+  await mesh.passUntil(Promise.all([use(nodes.get('a')!, mesh), useOther?.(nodes.get('w')!, mesh)]))
   await mesh.pass(2_000)
   await start('m', 'aw')
   const survivor = await oneGroup()
@@ -141,9 +169,25 @@ async function meet(t: Test, use: (node: MeshNode) => Promise<unknown>, useOther
 t.test('a group that is in use outlives a larger one that is not', async (t) => {
   const placeAnchor = (node: MeshNode) => node.anchors.create(at(1))
   const placeAndBreak = async (node: MeshNode) => node.anchors.delete((await placeAnchor(node)).id)
+  async function retireOne(node: MeshNode, mesh: TestMesh) {
+    await (await mesh.start('lost', { peers: [node.address], kind: 'game' })).ready
+    await mesh.sleep('a', 3_000)
+    mesh.crash('lost')
+    await mesh.sleep('a', 10_000)
+    await node.members.retire(['lost'])
+  }
   t.equal(await meet(t, placeAnchor), 'small')
   t.equal(await meet(t, (node) => node.storages.create({ id: 'vault' })), 'small')
+  t.equal(await meet(t, retireOne), 'small')
   t.equal(await meet(t, placeAnchor, placeAndBreak), 'small')
   t.equal(await meet(t, placeAnchor, placeAnchor), 'large')
   t.equal(await meet(t, (node) => node.provider.incrementCounter('visits', 1)), 'large')
+})
+
+t.test('providers that share their peers need no founder either', async (t) => {
+  const servers = new VirtualServers(t)
+  const node = { peers: ['ws://a:7000', 'ws://b:7000'], found: undefined } as never
+  const [a, b] = await Promise.all([servers.start('a', { node }), servers.start('b', { node })])
+  t.equal(await servers.until(a.incrementCounter('sales', 1)), 1n)
+  t.equal(await servers.until(b.incrementCounter('sales', 1)), 2n)
 })

@@ -61,7 +61,7 @@ export class VirtualServers {
       clockRate: 1,
       wallOffsetMs: 0,
     })
-    const peers = this.providers.flatMap(({ connected, node }) => (connected ? [node.address] : []))
+    const peers = this.providers.flatMap((each) => (each.connected ? [each.node.address] : []))
     const first = this.providers.length === 0 ? { found: true, ephemeral: true } : {}
     const provider = createSyncProvider({
       clusterId: localServer.clusterId,
