@@ -6,6 +6,7 @@ import type { ReplicatorPorts } from '../../src/mesh/gossip/core/ports.js'
 import { RecentDeltas } from '../../src/mesh/gossip/core/recent-deltas.js'
 import { PeerProcesses } from '../../src/mesh/link/peer-processes.js'
 import { Retiring } from '../../src/mesh/membership/core/retiring.js'
+import { MeshView } from '../../src/mesh/membership/mesh-view.js'
 import { RetirementSteps } from '../../src/mesh/membership/retirement-steps.js'
 import { Retirements } from '../../src/mesh/membership/retirements.js'
 import { StoppedMembers } from '../../src/mesh/membership/stopped-members.js'
@@ -92,7 +93,7 @@ export const ageingMutants: readonly Mutant[] = [
     name: 'a-restored-server-waits-for-a-stopped-member',
     invariant: 'F4',
     alsoInvariants: ['F9'],
-    apply: (run) => run.override(StoppedMembers.prototype, 'confirmedReportOf', () => () => undefined),
+    apply: (run) => run.override(MeshView.prototype, 'confirmedReportOf', () => () => undefined),
   },
   {
     ...common,

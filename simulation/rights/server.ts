@@ -93,6 +93,8 @@ export class Server {
   isVerified = false
   /** See `StandingReport.mayStand`. */
   mayStand: boolean
+  /** Whether its copy of the strong keys has caught up since its start. */
+  hasCurrentKeys = false
   private readonly clock = { monotonicMs: () => this.nowMs, wallMs: () => 0 }
   private readonly durable = (_: string, replica: ReplicaId) => this.journal.durable.get(replica) ?? 0
 
@@ -205,7 +207,7 @@ export class Server {
       startsOf: (name) => heard(name)?.disk.starts,
       rival: undefined,
     }
-    const intactSince = () => 0
+    const intactSince = () => (this.hasCurrentKeys ? 0 : Number.POSITIVE_INFINITY)
     const stopped = new StoppedMembers({
       directory,
       durable,

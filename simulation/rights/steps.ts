@@ -214,6 +214,7 @@ function tell(mesh: Mesh, from: Server, to: Server): void {
 function apply(mesh: Mesh, at: Server): boolean {
   if (!at.store.isBehind || !at.hasMajority) return false
   at.store.catchUp()
+  at.hasCurrentKeys = true
   mesh.circumstances.findLostReclaims()
   at.journal.records.push({ revision: at.store.revision })
   at.setMayStand(false)

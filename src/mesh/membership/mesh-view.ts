@@ -261,7 +261,7 @@ export class MeshView {
 
   /** A report that names an unknown member does not count, because that member would have to report too. */
   confirmedReportOf(server: string): Holding | undefined {
-    const report = this.stopped()?.confirmedReportOf(server)
+    const report = this.standingReportOf(server)
     // The name of a server that has left may mean a later one, whose writes the report then lists.
     const hasReturned = (other: string) =>
       rowsIn(report!.portions, SHARED_PARTITION).some(

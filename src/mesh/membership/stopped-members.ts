@@ -32,8 +32,6 @@ export interface StoppedMembersOptions {
  * here first. `node/lifecycle/standing-report.ts` is the member's own side.
  */
 export class StoppedMembers {
-  private freshness: 'unknown' | 'asked' | 'fresh' = 'unknown'
-
   constructor(private readonly options: StoppedMembersOptions) {}
 
   /** The member's entry in this server's copy of the strong keys, whether it has a report or not. */
@@ -42,8 +40,8 @@ export class StoppedMembers {
   }
 
   /**
-   * The member's report in this server's copy of the strong keys. A caller that relies on it for safety must compare
-   * the strong keys in its write, or use `confirmedReportOf`.
+   * The member's report, if it has stood during this run. A server that was restored from a backup has the reports of that day,
+   * and its members may have merged its last writes since. A caller that needs the report to stand now must compare the strong keys in its write.
    */
   reportOf(member: string): Holding | undefined {
     const { directory, intactSince, partitions, records, store } = this.options
@@ -55,16 +53,6 @@ export class StoppedMembers {
     const hasRunSince =
       partitions.shared.known(report.replica) > numberIn(report.portions, SHARED_PARTITION, report.replica)
     return hasRunSince ? undefined : report
-  }
-
-  /**
-   * Like `reportOf`, but only a report that has stood during this run. A server that was restored from a backup has the
-   * reports of that day, and its members may have merged its last writes since.
-   */
-  confirmedReportOf(member: string): Holding | undefined {
-    const report = this.reportOf(member)
-    if (report && this.freshness === 'unknown') void this.confirm()
-    return this.freshness === 'fresh' ? report : undefined
   }
 
   /** Like `reportOf`, with all that the report says. Only that of an occasional server counts, since any other may be playing. */
@@ -107,21 +95,5 @@ export class StoppedMembers {
       const needed = rows.filter(({ replica }) => !partitions.gone.isRetired(replica))
       return hasAll(partition, needed, (replica) => durable(name, replica))
     })
-  }
-
-  private async confirm(): Promise<void> {
-    const { logger, store } = this.options
-    this.freshness = 'asked'
-    try {
-      await store.barrier()
-      this.freshness = 'fresh'
-    } catch (error) {
-      if (!(error instanceof SiloMeshError)) throw error
-      logger.debug(
-        { error },
-        'the standing reports are not confirmed yet, so this server waits for their members',
-      )
-      this.freshness = 'unknown'
-    }
   }
 }
