@@ -91,6 +91,8 @@ export class Presence {
   announce(departed = false): void {
     const { directory, durableState, serverId } = this.options
     const { shared } = durableState.partitions
+    // A new server's admission thus carries its roles, which would otherwise cost a write of their own.
+    if (!this.departed) this.isAmongEquals = this.areAllEqual()
     const record = this.record(departed)
     const entry = shared.table.entry(shared.table.namespace(CellKind.member, ''), serverId)
     shared.own.setObject(entry, memberToValue(record))

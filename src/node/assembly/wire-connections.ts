@@ -138,10 +138,10 @@ export function updateReachable(core: NodeCore): void {
   const has = (replica: ReplicaId) =>
     view.isCurrent(replica) && answers(serverOfReplica(replica)) && mayBorrow()
   core.settlements.setReachable({ has })
-  core.presence.membersChanged()
   core.keepers.membersChanged()
   core.lineSender?.membersChanged()
   core.worldLoads.check()
   core.joining.advance()
+  core.presence.membersChanged()
   core.consistency.membersMayDiffer()
 }
