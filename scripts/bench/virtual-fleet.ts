@@ -1,6 +1,7 @@
 import { MessageType } from '../../src/base/codec/message-type.js'
 import type { Probe } from '../../src/base/ports/probe.js'
 import { MeshNode } from '../../src/index.js'
+import type { MeshNodeOptions } from '../../src/node/config/config.js'
 import { inspect } from '../../src/node/inspect.js'
 import { TestTime } from '../../src/testing/test-time.js'
 import { DEFAULT_DISK_PROFILE } from '../../src/virtual/disk/store.js'
@@ -36,7 +37,8 @@ export class VirtualFleet {
   private readonly network: VirtualNetwork
   private started = 0
 
-  constructor() {
+  /** @param options replace the defaults on every server */
+  constructor(private readonly options: Partial<MeshNodeOptions> = {}) {
     const { kernel } = this.time
     this.network = new VirtualNetwork(
       kernel,
@@ -86,6 +88,7 @@ export class VirtualFleet {
         listen: { host: name, port: PORT },
         peers: seeds,
         found: number === 0,
+        ...this.options,
         environment: { ...machine.start().environment, probe: this.probeOf(name) },
       }),
     )

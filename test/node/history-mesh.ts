@@ -24,7 +24,7 @@ export async function historyMesh(
   const start = (name: string, options: TestNodeOptions = {}) =>
     mesh.start(name, {
       logger,
-      ...(keepers.includes(name) ? { keeper: true, ...ofKeepers } : { ledger: {} }),
+      ...(keepers.includes(name) ? { keeper: true, ...ofKeepers } : { keeper: false, ledger: {} }),
       ...options,
     })
   const [a, b, c] = [await start('a'), await start('b'), await start('c')]

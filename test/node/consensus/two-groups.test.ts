@@ -68,6 +68,7 @@ t.test('a founder without a disk returns where others dial it: its new group giv
   const c = await mesh.start('c', { raft, peers: [a.address] })
   await until(() => hasTwoDisks(b) && b.raft.view()?.leader !== 'a')
   const groupId = groupOf(b)
+  await b.anchors.create(at(6), LONG)
   await a.stop()
   const again = await mesh.startInMemory('a', founder)
   await again.anchors.create(at(7), LONG)

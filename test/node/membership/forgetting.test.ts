@@ -20,6 +20,8 @@ const PASS_MS = 61_000
 function mesh(t: Test, names: readonly string[], options: Partial<MeshNodeOptions> = {}): Cluster<MeshNode> {
   return calmCluster(t, names, (server) => ({
     dataDir: '/data',
+    // In a Raft group, a departure would pass the cells to an heir.
+    found: false,
     listen: { host: names[server]!, port: 7000 },
     peers: names.filter((_, other) => other !== server).map((name) => `ws://${name}:7000`),
     ...options,

@@ -5,9 +5,11 @@ import { CellKind } from '../../../src/state/model/cell.js'
 
 const SIZE = 40
 const LOCKS = 10
+/** Each server asks two keepers what they hold of its ledger, which would count among the routed messages. */
+const WITHOUT_KEEPERS = { keeper: false }
 
 t.test('servers that start together stop their admissions once the mesh turns out to be large', async (t) => {
-  using fleet = new VirtualFleet()
+  using fleet = new VirtualFleet(WITHOUT_KEEPERS)
   await fleet.grow(1)
   await Promise.all(Array.from({ length: SIZE }, () => fleet.start(1)))
   await fleet.passUntil(Promise.all(fleet.servers.map(({ node }) => node.ready)))
@@ -22,7 +24,7 @@ t.test('servers that start together stop their admissions once the mesh turns ou
 })
 
 t.test('the traffic of a mesh with tiers', async (t) => {
-  using fleet = new VirtualFleet()
+  using fleet = new VirtualFleet(WITHOUT_KEEPERS)
   await fleet.grow(SIZE)
   // The signatures of the start are repeated once, after twenty seconds.
   await fleet.pass(23_000)

@@ -9,7 +9,7 @@ const TICK_MS = 50
 /** Linked servers, the first of which has deposited the stock and so holds all rights. */
 async function vaults(mesh: TestMesh, stock: Record<string, number>, names = ['a', 'b']) {
   const nodes = []
-  for (const name of names) nodes.push(await mesh.start(name))
+  for (const name of names) nodes.push(await mesh.start(name, { keeper: false }))
   const all = nodes.map((node) => node.storage('vault'))
   for (const [item, amount] of Object.entries(stock)) all[0]!.deposit(item, amount)
   await mesh.pass(3_000)

@@ -188,8 +188,10 @@ for (const [relayHosts, taken] of [
     await using mesh = new TestMesh()
     const chests = []
     for (const name of 'ab')
-      chests.push((await mesh.start(name, { worlds: ['nether'] })).storage('chest', { world: 'nether' }))
-    await mesh.start('c', { worlds: [...relayHosts] })
+      chests.push(
+        (await mesh.start(name, { keeper: false, worlds: ['nether'] })).storage('chest', { world: 'nether' }),
+      )
+    await mesh.start('c', { keeper: false, worlds: [...relayHosts] })
     const [a, b] = chests as [Storage, Storage]
     a.deposit(COAL, 64)
     await mesh.pass(5_000)

@@ -31,7 +31,7 @@ const AFTER = `bag 0 chest ${ITEMS.length}`
 t.test('a crash at any disk operation leaves a large batch whole or undone', async (t) => {
   const found = new Set<string>()
   for (let crashAt = 0; ; crashAt++) {
-    await using mesh = new TestMesh({ seed: crashAt })
+    await using mesh = new TestMesh({ seed: crashAt + 1 })
     const first = await mesh.start('a')
     const filled = first.storage('bag').batch(ITEMS.map((item) => ({ item, deposit: 7 })))
     await mesh.passUntil(filled.durable)

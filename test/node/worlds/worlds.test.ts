@@ -208,7 +208,8 @@ t.test('only hosts get the data of a world, measured on their links', async (t) 
   await using mesh = new TestMesh()
   const a = await mesh.start('a', { worlds: ['nether'] })
   const b = await mesh.start('b', { worlds: ['nether'] })
-  const c = await mesh.start('c')
+  // A keeper would be sent the ledger lines.
+  const c = await mesh.start('c', { keeper: false })
   await mesh.passUntil(Promise.all([b.ready, c.ready]))
   await mesh.pass(3_000)
   const received = () =>
