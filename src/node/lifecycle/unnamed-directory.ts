@@ -5,9 +5,10 @@ import type { Environment } from '../../base/ports/environment.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
 import { namingCommand, writeClusterFile } from '../../durable/commit/cluster-file.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
+import { FIRST_LOAD_FEATURE } from '../../mesh/link/admission.js'
 import type { Hello, Refusal } from '../../mesh/link/hello.js'
 import type { Link } from '../../mesh/link/link.js'
-import { groupFeature, originIn } from '../../mesh/link/restores.js'
+import { BLANK, groupFeature, originIn } from '../../mesh/link/restores.js'
 import { MemberDirectory, type MemberRecord } from '../../mesh/membership/members.js'
 import { alertOf } from '../alert.js'
 import type { NodeConfig } from '../config/config.js'
@@ -42,16 +43,14 @@ export class UnnamedDirectory {
     this.members = new Map([...stored].filter(([server]) => server !== settings.serverId))
   }
 
-  /** Names a directory that knows no other lasting member at once, and then returns undefined. No other may ever return with its key. */
+  /** Names a directory that knows no other member at once, and then returns undefined. */
   static async open(
     settings: Settings,
     environment: Environment,
     state: DurableState,
   ): Promise<UnnamedDirectory | undefined> {
     const directory = new UnnamedDirectory(settings, environment, state)
-    const isLasting = ({ memoryOnly, retireAfterMs }: MemberRecord) =>
-      !memoryOnly && retireAfterMs === undefined
-    if ([...directory.members.values()].some(isLasting)) return directory
+    if (directory.members.size > 0) return directory
     await directory.record()
     return undefined
   }
@@ -96,13 +95,22 @@ export class UnnamedDirectory {
 
   /**
    * That is so for a server whose writes are here, and for one that has joined this Raft group meanwhile. A server without data
-   * could load another mesh later, and relay between the two.
+   * could load another mesh later, and relay between the two, so it passes only if no member is left to wait for.
    */
   private bringsNothingForeign({ features, replicaId }: Hello): boolean {
     const origin = originIn(features)
-    if (this.knows(replicaId)) return true
+    const isBlank = origin === BLANK && features.includes(FIRST_LOAD_FEATURE)
+    if (this.knows(replicaId) || (isBlank && !this.expectsMember())) return true
     const group = this.state.raftDisk.belongsTo || this.state.raftDisk.formerGroup
     return group !== '' && [false, true].some((isFormer) => origin === groupFeature(group, isFormer))
+  }
+
+  /** Only a lasting member returns with its key. The retirements are applied some time after the journal is open. */
+  private expectsMember(): boolean {
+    return [...this.members.values()].some(
+      ({ memoryOnly, replica, retireAfterMs }) =>
+        !memoryOnly && retireAfterMs === undefined && !this.state.partitions.gone.has(replica),
+    )
   }
 
   private knows(replica: string): boolean {

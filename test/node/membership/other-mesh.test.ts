@@ -121,6 +121,30 @@ t.test('a new server relays nothing between an older directory and another mesh'
   t.strictSame([diamondsOn(mine), diamondsOn(staging.node)], [5n, 1_000n])
 })
 
+t.test('an older directory whose members were retired admits a new server', async (t) => {
+  const { forgetName, live, mesh } = await networks(t)
+  await mesh.pass(10_000)
+  await mesh.passUntil(live.node.members.retire(['mine']))
+  await mesh.pass(10_000)
+  mesh.crash('lobby')
+  forgetName('lobby')
+  const lobby = await mesh.start('lobby', { ...LIVE, peers: [] })
+  const blank = await mesh.start('blank', { ...LIVE, peers: [lobby.address] })
+  await mesh.pass(30_000)
+  t.equal(diamondsOn(blank), 5n)
+})
+
+t.test('an older directory that knows only a pod takes no other name', async (t) => {
+  const { forgetName, live, mesh, nameIn, staging } = await networks(t)
+  await mesh.start('pod', { ...staging.options, kind: 'disposable' })
+  await mesh.pass(10_000)
+  mesh.crash('test')
+  forgetName('test')
+  await mesh.start('test', live.options)
+  await mesh.pass(20_000)
+  t.strictSame([diamondsOn(live.node), nameIn('test')], [5n, undefined])
+})
+
 t.test('an older directory refuses the backend of another mesh', async (t) => {
   const common = { backend: new MemoryBackend(), found: false }
   const { counts, forgetName, live, mesh, nameIn, staging, visit } = await networks(t, common)
