@@ -123,6 +123,12 @@ export class HandOver {
     logger.warn({ withdrawals }, 'this server leaves with open withdrawals; its next start will settle them')
   }
 
+  /** Waits for a receiver that acknowledges writes, if there is any now. A split that is just beginning would soon leave none. */
+  async outlastSplit(forMs: number): Promise<void> {
+    if (this.candidates().every((all) => all.length > 0))
+      await this.until(() => this.candidates().every((all) => this.able(all).length > 0), forMs)
+  }
+
   /**
    * Grants all rights away, and must be called after the last withdrawal. It resolves when the receivers hold the
    * grants or the time is up, with true if this server has no rights left.
@@ -131,9 +137,6 @@ export class HandOver {
   async giveRights(patienceMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const { environment, partitions } = this.options
     const latestMs = environment.clock.monotonicMs() + patienceMs
-    // A split that begins now leaves no candidate, but may end within the caller's own limit.
-    if (Number.isFinite(patienceMs) && this.candidates().every((all) => all.length > 0))
-      await this.until(() => this.candidates().every((all) => this.able(all).length > 0), patienceMs)
     await this.hearKeepers(HAND_OVER_MS, latestMs)
     this.untilMs = Math.min(latestMs, environment.clock.monotonicMs() + HAND_OVER_MS)
     const isGiven = await this.giveAll()

@@ -114,7 +114,12 @@ export class WithdrawalDrivers {
     })
     if (await handOver.findsReceivers()) await handOver.settleDebts()
     withdrawals.pause()
-    return handOver.giveRights(patienceMs)
+    if (patienceMs === undefined) return handOver.giveRights()
+    const { clock } = this.options.environment
+    const untilMs = clock.monotonicMs() + patienceMs
+    await handOver.outlastSplit(patienceMs)
+    // The rights in dormant storages can take minutes, which the caller's limit does not allow for.
+    return handOver.giveRights(partition.sleepers.cells.isEmpty ? untilMs - clock.monotonicMs() : undefined)
   }
 
   /** Stops and drops the driver of a partition that is no longer hosted. */

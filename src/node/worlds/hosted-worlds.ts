@@ -178,7 +178,7 @@ export class HostedWorlds {
     const isGiven = await this.core.settlements.leave(
       partition,
       (server) => force || others().includes(server),
-      force || !partition.sleepers.cells.isEmpty ? undefined : leftMs,
+      force ? undefined : leftMs,
     )
     if (!force && !isGiven) throw new ConflictError('other hosts have not received all rights of this server')
     partition.takes = 'nothing'

@@ -1,7 +1,9 @@
 import t, { type Test } from 'tap'
+import { DEFAULT_TUNING } from '../../../src/base/model/tuning.js'
 import { heldRows, MAX_HELD_ROWS } from '../../../src/mesh/membership/core/host-entry.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
+import { TestMesh } from '../../../src/testing.js'
 import { ChangingMesh, DIRT, MEMBER } from '../changing-mesh.js'
 import { MEMORY_ONLY } from '../history-mesh.js'
 
@@ -210,3 +212,20 @@ for (const [how, giveUp] of [
     t.equal(report.notLeft, undefined)
     t.equal(mineOn(memory).quantity(DIRT), 12n)
   })
+
+t.test('the drop of a world with dormant storages outlasts a split among equal servers', async (t) => {
+  await using mesh = new TestMesh()
+  mesh.tuning = { dormancy: { ...DEFAULT_TUNING.dormancy, worthPackingCells: 1, idleMs: 2_000 } }
+  const a = await mesh.start('a', { worlds: ['nether'] })
+  const b = await mesh.start('b', { worlds: ['nether'] })
+  await mesh.pass(8_000)
+  const chests = Array.from({ length: 12 }, (_, number) => `chest-${number}`)
+  for (const name of chests) a.storage(name, { world: 'nether' }).deposit('coal', 10)
+  await mesh.pass(70_000)
+  t.notOk(coreOf(a).partition('world:nether')!.sleepers.cells.isEmpty)
+  mesh.cut('a', 'b')
+  void mesh.after(12_000).then(() => mesh.heal())
+  await mesh.passUntil(a.worlds.drop('nether', { timeoutMs: 30_000 }))
+  const takes = chests.map((name) => b.storage(name, { world: 'nether' }).take('coal', 10))
+  t.match(await mesh.passUntil(Promise.all(takes)), Array(12).fill({ amount: 10n }))
+})
