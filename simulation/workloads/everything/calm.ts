@@ -78,14 +78,15 @@ export class Calm {
     await visitor.takeAll(random.pick(this.running), 'P8', `after the clean stop of ${server.name}`)
   }
 
-  /** A server vanishes with its disk and is retired, if possible while another one is stopped. Its items come back (F9). */
+  /** A server vanishes with its disk and is retired, mostly while another one is stopped. Its items come back (F9). */
   private async loseServer(): Promise<void> {
     const { operator, random, run, visitor } = this
     await this.startAll()
     const others = random.shuffle(run.members.filter((server) => server !== operator.steady))
     const lost = others.find((server) => this.canDoWithout([server]))
     if (!lost) return
-    const stopped = others.find((server) => server !== lost && this.canDoWithout([server, lost]))
+    const spare = others.find((server) => server !== lost && this.canDoWithout([server, lost]))
+    const stopped = random.chance(0.7) ? spare : undefined
     const replica = await operator.awaitKnown(lost)
     await visitor.bank(lost)
     await untilRetired(run, operator, run.members)
