@@ -333,7 +333,7 @@ export class Keepers {
       ? 'no other server is a keeper'
       : canGiveRights()
         ? 'no keeper is running that hosts them and acknowledges writes'
-        : 'it has yet to hear from its peers, or its disk refuses writes'
+        : 'it has yet to hear from its peers and a majority of the voters, or its disk refuses writes'
     // In a mesh that does without keepers every stop is like this, and so is that of a whole mesh.
     logger[(areKnown() || isKeeper()) && !this.stopsWithOthers ? 'warn' : 'info'](
       { partition: name },
@@ -370,7 +370,7 @@ export class Keepers {
       return new HandOverFailedError('no other server is a keeper. Set `keeper` to true on one that stays up')
     if (!this.options.canGiveRights())
       return new HandOverFailedError(
-        'it has yet to hear from its peers, or its disk refuses writes. See `silo-mesh doctor`',
+        'it has yet to hear from its peers and a majority of the voters, or its disk refuses writes. See `silo-mesh doctor`',
       )
     return new HandOverFailedError(
       'a keeper is away, acknowledges no writes, or is handing over too. Repeat this when `silo-mesh members` shows one that stays',

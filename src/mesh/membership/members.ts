@@ -104,7 +104,7 @@ function traitsToValue(record: MemberRecord): WireValue {
   const { candidacy, isUnplanned = false, mayHaveReport, nominee, usesStandingReports = false } = record
   if (usesStandingReports) return true
   // The cell of a departed server stays for long, and nothing asks for its traits.
-  if (record.departed) return false
+  if (record.departed && !mayHaveReport) return false
   if (candidacy === undefined && !isUnplanned && !mayHaveReport) return false
   return [isUnplanned, candidacy ?? null, nominee ?? null, ...(mayHaveReport ? [true] : [])]
 }

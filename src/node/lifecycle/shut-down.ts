@@ -103,7 +103,8 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   // The hand-over to keepers comes first, because players notice it. Packing gets the time that remains.
   const beganMs = core.environment.clock.monotonicMs()
   if (core.keepers.isStopAnnounced && !keepRights) await core.keepers.awaitOtherStops()
-  const mayHandOver = !keepRights && !core.membershipError && core.view.hasOtherKeepers()
+  const mayGive = !keepRights && !core.membershipError && !core.standingReport.mayStand
+  const mayHandOver = mayGive && core.view.hasOtherKeepers()
   if (awaitsNumbering(core, mayHandOver)) await untilNumbering(core, mayHandOver)
   if (core.duplicates.isSettling) await core.duplicates.settle()
   const isForGood =
