@@ -6,6 +6,7 @@ import { redeemInvite } from '../../src/index.js'
 import { RefusalLog } from '../../src/mesh/link/refusal-log.js'
 import { coreOf } from '../../src/node/internals.js'
 import { LoopbackMesh, RAFT } from '../node/loopback-mesh.js'
+import { stopWithoutReport } from '../node/stop-without-report.js'
 import { until } from '../until.js'
 import { temporaryDirectory } from './harness.js'
 import { RunningHere } from './running-here.js'
@@ -81,7 +82,7 @@ t.test('the items of a retired server are reported as out of reach until they ha
   await d.ready
   await d.storage('vault').deposit('diamond', 40).reached('STRONG')
   const listen = { host: '127.0.0.1', port: c.node.identity.port }
-  await Promise.all([c.node.stop(), d.stop()])
+  await Promise.all([stopWithoutReport(c.node), d.stop()])
   t.match(
     await until(async () => {
       const ran = await a.run(['members', 'retire', 'd'])

@@ -286,12 +286,15 @@ export const CHECKS = {
     yield* heldUpRecoveries(facts)
   },
 
-  *replication({ awaitsMajority, servers, status }) {
+  *replication(facts) {
+    const { awaitsMajority, servers, status } = facts
     const waiting = servers.filter((server) => server.mayHaveReport && !isAway(server))
     if (awaitsMajority)
       yield warning(
         AWAITS_MAJORITY,
-        'This takes a few seconds. If it persists, start the voters or repair the network. If most of them are gone for good, see `silo-mesh raft recover --help`.',
+        refusalsOf(facts).length > 0
+          ? 'Mend the refused link, and start the voters.'
+          : 'This takes a few seconds. If it persists, start the voters or repair the network. If most of them are gone for good, see `silo-mesh raft recover --help`.',
       )
     else if (status.standing === 'loading' && waiting.length > 0)
       yield warning(
