@@ -76,6 +76,11 @@ export async function startServer<Player, Chunk = never>(
   let supervision: Supervision | undefined
   try {
     server = new GameServer(await MeshNode.start(settings.node), game, stores)
+    if (serverAccess(server.node).losesVote())
+      logger.warn(
+        {},
+        "this server has voted in the Raft group, and gives its vote up because it has no kind and another is named a keeper. To keep the vote, give it the kind 'keeper' or the role 'voter'",
+      )
     supervision = supervise(server, exit)
     const { stopAndExit } = supervision
     server.node.on('stopped', () => interruption?.release())

@@ -66,7 +66,7 @@ t.test(
     const first = await start()
     t.same(await first.logIn('ann'), { had: 64, banked: 1 })
     t.equal(await first.stop(), 0)
-    t.match(first.output.log, /for production, this server still needs three keepers.*a database/)
+    t.match(first.output.log, /for production, this server still needs three servers.*a database/)
 
     const second = await start()
     t.same(await second.logIn('ann'), { had: 63, banked: 1 })
@@ -189,7 +189,7 @@ t.test('a server that was retired exits for a restart, and one that departs does
 t.test('a server that learns of its retirement while it starts exits for a restart too', async (t) => {
   const { command, cwd, named, run, start } = await machine(t)
   const hub = await start(named('hub', { FOUND: 'true' }))
-  const zoneOf = (name: string) => named(name, { PEERS: hub.address })
+  const zoneOf = (name: string) => named(name, { PEERS: hub.address, KIND: 'game' })
   await mkdir(join(cwd, 'sidecar'))
   const config = { cluster_id: 'mmo', server_id: 'sidecar', secret_file: '../mesh.key' }
   await writeFile(join(cwd, 'sidecar/config.json'), JSON.stringify(config))

@@ -21,6 +21,8 @@ export interface ServerAccess extends Pick<NodeCore, 'config' | 'environment'> {
   /** Waits for a bounded time until the server is ready. @throws NotRunningError, BackendUnreachableError */
   awaitFirstLoad(): Promise<void>
   isStopping(): boolean
+  /** Whether this server votes, and will cease to because it has no kind and the mesh has a named keeper. */
+  losesVote(): boolean
   /** Probes the database of the saves in the background until it first answers. Meanwhile the server is not ready, and the log and `doctor` say why it does not. */
   awaitDatabase(ping: (signal: AbortSignal) => Promise<unknown>): void
   /** Has a store compared with those of the other servers, even before its first login. */
@@ -39,6 +41,10 @@ export function serverAccess(node: MeshNode): ServerAccess {
     retired: core.returned.signal,
     awaitFirstLoad: () => awaitFirstLoad(core),
     isStopping: () => core.stopping !== undefined,
+    losesVote: () =>
+      core.config.isUnplanned &&
+      core.directory.get(core.config.serverId)?.declinesVote === true &&
+      core.durableState.raftDisk.configuration.voters.includes(core.durableState.incarnation.replica),
     awaitDatabase: (ping) => void awaitDatabase(core, ping),
     guardStore: (holds, store) => core.saves.admission.comparison.guard(holds, store),
     lend(open, described) {
