@@ -119,7 +119,7 @@ export class MembershipManager {
 
   /**
    * Takes the vote from a server whose role was lowered after its promotion. If that server leads, it needs an heir among
-   * the voters first.
+   * the voters first. If an even number would remain, one of those goes before it, while the lowered voter still shows the reason.
    */
   private abstention(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
@@ -128,7 +128,13 @@ export class MembershipManager {
       const [heir] = this.candidates(status, current).filter((node) => !current.get(node)!.memoryOnly)
       return heir === undefined ? undefined : change('promote', heir)
     }
-    const other = lowered.find((voter) => voter !== status.id)
+    const willing = voters.filter((voter) => !lowered.includes(voter))
+    const staysEven =
+      lowered.length === 1 && willing.length % 2 === 0 && this.candidates(status, current).length === 0
+    const isAway = (voter: NodeId) => current.get(voter)?.alive !== true
+    const other = (staysEven ? [...willing.filter(isAway), ...willing] : lowered).find(
+      (voter) => voter !== status.id,
+    )
     return other === undefined ? undefined : change('demote', other)
   }
 
@@ -158,9 +164,12 @@ export class MembershipManager {
   private promotion(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
     const candidates = this.candidates(status, current)
-    const possible = Math.min(this.policy.maxVoters, voters.length + candidates.length)
+    // A voter whose role was lowered is about to go.
+    const willing = voters.filter((voter) => !current.get(voter)?.neverVotes).length
+    const possible = Math.min(this.policy.maxVoters, willing + candidates.length)
     const wanted = possible % 2 === 0 ? possible - 1 : possible
-    if (voters.length >= wanted || candidates.length === 0) return undefined
+    if (willing >= wanted || voters.length >= this.policy.maxVoters || candidates.length === 0)
+      return undefined
     return change('promote', candidates[0]!)
   }
 

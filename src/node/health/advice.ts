@@ -16,7 +16,7 @@ const SET_KEEPERS =
 
 /** Servers without a kind all may vote, so too many that are off cost the majority. */
 export const SPARE_VOTES =
-  "Set `kind: 'game'` (SILO_MESH_KIND=game) on each server that is often off, so that it gives up its vote at its next start. Let three voters remain, or one, because two survive the stop of neither."
+  "Set `kind: 'game'` (SILO_MESH_KIND=game) on each server that is often off, so that it gives up its vote at its next start. Of fewer than three servers that remain, only one votes."
 
 export const RESTORED_SAVES: Advice = {
   topic: 'saves',

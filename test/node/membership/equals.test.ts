@@ -152,6 +152,14 @@ t.test('the roles go to a keeper that is named, and return when it has lost its 
   t.equal(await takeAll(mesh, nodes.b!), 360)
 })
 
+t.test('when two of three voters are left, one of them votes', async (t) => {
+  const { mesh, nodes, start } = await games(t, 'abc')
+  await mesh.passUntil(nodes.c!.stop())
+  await start('c', { kind: 'game' })
+  await mesh.pass(10_000)
+  t.match(votersOf(nodes.c!), /^[ab]$/)
+})
+
 t.test('when stopped servers without a kind cost the majority, the doctor names the step', async (t) => {
   const { mesh, nodes } = await games(t, 'abcde')
   for (const name of 'cde') await mesh.passUntil(nodes[name]!.stop())
