@@ -64,7 +64,10 @@ export class Calm {
   /** The players of the stopped server go on elsewhere, and whatever was banked on it can be taken (P8). */
   private async stopUnderPlay(): Promise<void> {
     const { group, operator, random, run, town, visitor } = this
-    const server = random.pick(run.members.filter((each) => this.canDoWithout([each])))
+    const dispensable = run.members.filter((each) => this.canDoWithout([each]))
+    // Of two servers, one may be the only voter and the other the only keeper that has not handed over.
+    if (dispensable.length === 0) return
+    const server = random.pick(dispensable)
     town.phase = 'calm'
     await visitor.bank(server)
     await operator.pass(random.uniform() * PLAY_MS)
