@@ -44,11 +44,17 @@ export class StoppedMembers {
    * and its members may have merged its last writes since. A caller that needs the report to stand now must compare the strong keys in its write.
    */
   reportOf(member: string): Holding | undefined {
-    const { directory, intactSince, partitions, records, store } = this.options
+    const { intactSince, store } = this.options
+    // A recovery of the Raft group, or a backend that has lost data, may have undone the withdrawal of an earlier report.
+    const isIntact = (store.get(STANDING_PREFIX + member)?.modRevision ?? 0) >= intactSince()
+    return isIntact ? this.storedReportOf(member) : undefined
+  }
+
+  /** The member's report in this server's copy, however old that is. It is good enough for a status, and for nothing else. */
+  storedReportOf(member: string): Holding | undefined {
+    const { directory, partitions, records } = this.options
     const report = records.standing.get(member)?.report
     if (report === undefined || report.replica !== directory.get(member)?.replica) return undefined
-    // A recovery of the Raft group, or a backend that has lost data, may have undone the withdrawal of an earlier report.
-    if ((store.get(STANDING_PREFIX + member)?.modRevision ?? 0) < intactSince()) return undefined
     // Every start writes the member's cell, even a start that withdraws nothing because it is of an earlier release.
     const hasRunSince =
       partitions.shared.known(report.replica) > numberIn(report.portions, SHARED_PARTITION, report.replica)
