@@ -280,7 +280,7 @@ t.test("slow machines' dues do not fill a small storage and so hold up the other
 
 t.test('the parts of batches come together in a storage that they have filled', async (t) => {
   await using mesh = new TestMesh()
-  const factory = await Factory.of(mesh, 4)
+  const factory = await Factory.of(mesh, 4, Array(4).fill({ keeper: false }))
   await mesh.passUntil(factory.nodes[0]!.storages.create({ id: 'pool', capacity: { perKind: 64 } }))
   for (const server of [0, 1]) factory.every(1, () => factory.pool(server).insert(ORE, 7 + server))
   const machines = [2, 3].map((server) => factory.loop(server, inBatchesOf(64)))
