@@ -36,6 +36,8 @@ export interface MembershipPolicy {
 export class MembershipManager {
   /** The members that are away, each until it is back or has been removed from the group. */
   private readonly goneSinceMs = new Map<ReplicaId, number>()
+  /** A voter has given up its role, and the number of voters has not been odd since. */
+  private hasLostVoter = false
 
   constructor(private readonly policy: MembershipPolicy) {}
 
@@ -58,6 +60,7 @@ export class MembershipManager {
       admission,
       () => this.resignation(status, current),
       () => this.abstention(status, current),
+      () => this.oddCount(status, current),
       () => this.replacement(status, current, nowMs),
       () => this.surplus(status),
       () => this.removal(status, servers, current),
@@ -119,22 +122,34 @@ export class MembershipManager {
 
   /**
    * Takes the vote from a server whose role was lowered after its promotion. If that server leads, it needs an heir among
-   * the voters first. If an even number would remain, one of those goes before it, while the lowered voter still shows the reason.
+   * the voters first.
    */
   private abstention(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
     const lowered = voters.filter((voter) => current.get(voter)?.neverVotes)
+    if (lowered.length > 0) this.hasLostVoter = true
+    else if (voters.length % 2 === 1) this.hasLostVoter = false
     if (lowered.length === voters.length) {
       const [heir] = this.candidates(status, current).filter((node) => !current.get(node)!.memoryOnly)
       return heir === undefined ? undefined : change('promote', heir)
     }
-    const willing = voters.filter((voter) => !lowered.includes(voter))
-    const staysEven =
-      lowered.length === 1 && willing.length % 2 === 0 && this.candidates(status, current).length === 0
-    const isAway = (voter: NodeId) => current.get(voter)?.alive !== true
-    const other = (staysEven ? [...willing.filter(isAway), ...willing] : lowered).find(
-      (voter) => voter !== status.id,
-    )
+    const other = lowered.find((voter) => voter !== status.id)
+    return other === undefined ? undefined : change('demote', other)
+  }
+
+  /**
+   * Demotes one more voter if a lowered one has left an even number, and nobody can take its place. In the other order, the group
+   * would depend for a moment on the very server that is being restarted.
+   */
+  private oddCount(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
+    const { configuration, id, members } = status
+    const { voters } = configuration
+    if (!this.hasLostVoter || voters.some((voter) => current.get(voter)?.neverVotes)) return undefined
+    // A leader that is leaving has promoted its heir on purpose.
+    if (current.get(id)?.departed || this.candidates(status, current).length > 0) return undefined
+    const isAway = (voter: NodeId) =>
+      !current.get(voter)?.alive || !members.some(({ active, node }) => active && node === voter)
+    const other = [...voters.filter(isAway), ...voters].find((voter) => voter !== id)
     return other === undefined ? undefined : change('demote', other)
   }
 
@@ -163,7 +178,11 @@ export class MembershipManager {
    */
   private promotion(status: RaftStatus, current: ReadonlyMap<ReplicaId, ServerView>) {
     const { voters } = status.configuration
-    const candidates = this.candidates(status, current)
+    // The retreat would demote a memory-only voter again.
+    const hasDisk = voters.some((voter) => current.get(voter)?.memoryOnly === false)
+    const candidates = this.candidates(status, current).filter(
+      (node) => !(hasDisk && current.get(node)!.memoryOnly),
+    )
     // A voter whose role was lowered is about to go.
     const willing = voters.filter((voter) => !current.get(voter)?.neverVotes).length
     const possible = Math.min(this.policy.maxVoters, willing + candidates.length)

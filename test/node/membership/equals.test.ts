@@ -160,6 +160,30 @@ t.test('when two of three voters are left, one of them votes', async (t) => {
   t.match(votersOf(nodes.c!), /^[ab]$/)
 })
 
+t.test('the group never depends on a server that is giving up its vote', async (t) => {
+  const { mesh, nodes, start } = await games(t, 'abc')
+  await mesh.passUntil(nodes.c!.stop())
+  await start('c', { kind: 'game' })
+  mesh.crash('c')
+  await mesh.pass(20_000)
+  t.equal(await mesh.passUntil(nodes.a!.locks.executeAtomic('sale', () => 'granted')), 'granted')
+})
+
+t.test('the only voter with a disk does not give its vote to a server without one', async (t) => {
+  const mesh = virtualMesh(t)
+  const first = await mesh.start('a')
+  await mesh.start('m', { dataDir: undefined, durability: 'memory' } as unknown as TestNodeOptions)
+  await mesh.pass(8_000)
+  await mesh.passUntil(first.stop())
+  const a = await mesh.start('a', { kind: 'game', found: false })
+  const seen = new Set<string>()
+  for (let step = 0; step < 100; step++) {
+    await mesh.pass(100)
+    if (a.raft.view()) seen.add(votersOf(a))
+  }
+  t.strictSame([...seen], ['a'])
+})
+
 t.test('when stopped servers without a kind cost the majority, the doctor names the step', async (t) => {
   const { mesh, nodes } = await games(t, 'abcde')
   for (const name of 'cde') await mesh.passUntil(nodes[name]!.stop())
