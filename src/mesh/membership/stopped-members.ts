@@ -50,8 +50,13 @@ export class StoppedMembers {
     return isIntact ? this.storedReportOf(member) : undefined
   }
 
-  /** The member's report in this server's copy, however old that is. It is good enough for a status, and for nothing else. */
-  storedReportOf(member: string): Holding | undefined {
+  /** Whether the member has a report. Until this server's copy of the strong keys is current, it goes by what that copy says. */
+  seemsStopped(member: string): boolean {
+    const isCurrent = Number.isFinite(this.options.intactSince())
+    return (isCurrent ? this.reportOf(member) : this.storedReportOf(member)) !== undefined
+  }
+
+  private storedReportOf(member: string): Holding | undefined {
     const { directory, partitions, records } = this.options
     const report = records.standing.get(member)?.report
     if (report === undefined || report.replica !== directory.get(member)?.replica) return undefined

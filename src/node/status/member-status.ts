@@ -55,7 +55,7 @@ function describeMember(core: NodeCore, serverId: string, record: MemberRecord):
   const detail = gossip.membership.detail(serverId, nowMs)
   const isSilent = gossip.silence.isSilent(serverId)
   // This server may have missed the farewell, or have forgotten it at its own restart.
-  const hasReport = view.isOccasional(serverId) && core.stoppedMembers.storedReportOf(serverId) !== undefined
+  const hasReport = view.isOccasional(serverId) && core.stoppedMembers.seemsStopped(serverId)
   const isStopped = hasReport && !view.isHeard(serverId)
   const heard = self ? 'it is this server' : isStopped ? REASONS.left : (detail?.reason ?? REASONS.unknown)
   const gone = retirements.isGivenUp(replica) ? 'an operator has retired it' : 'it has left the mesh'

@@ -9,6 +9,7 @@ import { SupportNotes } from '../../../src/saves/session/support-notes.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { gameOn, storedItems } from '../../desk/game.js'
 import { DIAMOND, historyMesh, linesOf, STEVE } from '../history-mesh.js'
+import { virtualMesh } from '../virtual-mesh.js'
 
 const STANDING = { standingReport: true } as const
 const EVENT = { worlds: ['event'] }
@@ -398,4 +399,33 @@ t.test('a report of version 0.6.0 excuses its member from no backup, rollback or
     /^server weekend did not answer/,
     /^the saves do not show that all deals since have lines/,
   ])
+})
+
+t.test('a report that a recovery has brought back does not end a rename', async (t) => {
+  const mesh = virtualMesh(t)
+  const keeper = { kind: 'keeper' } as const
+  await mesh.start('a', keeper)
+  const others = [await mesh.start('b', keeper), await mesh.start('c', keeper)]
+  const startWeekend = (peers: MeshNode[]) =>
+    mesh.start('weekend', { kind: 'occasional', peers: peers.map(({ address }) => address) })
+  const first = await startWeekend(others)
+  await mesh.pass(10_000)
+  await mesh.passUntil(first.stop())
+  await mesh.pass(2_000)
+  mesh.crash('a')
+  await mesh.pass(5_000)
+  const second = await startWeekend(others)
+  await mesh.passUntil(second.ready)
+  await mesh.passUntil(second.storage('shed').deposit('grass', 64).durable)
+  for (const name of ['weekend', 'b', 'c']) mesh.crash(name)
+
+  const a = await mesh.start('a', { ...keeper, recoverRaft: 'accept-data-loss' })
+  await mesh.pass(15_000)
+  await mesh.passUntil(a.members.retire(['b', 'c']))
+  await mesh.passUntil(a.renames.create('grass', 'short_grass'))
+  await mesh.pass(3_000)
+  await t.rejects(mesh.passUntil(a.renames.delete('grass')), { code: 'CONFLICT' })
+  await startWeekend([a])
+  await mesh.pass(30_000)
+  t.equal(a.storage('shed').quantity('short_grass'), 64n)
 })
