@@ -219,4 +219,5 @@ export const PAST_SEEDS: readonly (readonly [seed: number, workload: string, wha
   [33058871803904, 'ageing', 'a backup begins to hold a withdrawal that is waiting for rights'],
   [221, 'repeated-ids+lost', 'a provisional withdrawal is compensated, and its server loses its disk'],
   [56, 'repeated-ids+lost', 'an unsaved compensation has the id of a saved withdrawal'],
+  [74308734910464, 'logins', 'a login is staged on a server that is still aside'],
 ]

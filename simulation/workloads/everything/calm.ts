@@ -66,7 +66,8 @@ export class Calm {
     const { group, operator, random, run, town, visitor } = this
     const dispensable = run.members.filter((each) => this.canDoWithout([each]))
     // Of two servers, one may be the only voter and the other the only keeper that has not handed over.
-    if (dispensable.length === 0) return
+    if (dispensable.length === 0 && run.members.length <= 2) return
+    if (dispensable.length === 0) run.fail('P8', 'the mesh needs each of its servers', undefined)
     const server = random.pick(dispensable)
     town.phase = 'calm'
     await visitor.bank(server)

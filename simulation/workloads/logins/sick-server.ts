@@ -1,3 +1,4 @@
+import { coreOf } from '../../../src/node/internals.js'
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import type { Server } from '../../cluster/server.js'
 import { LOW_SPACE } from '../../faults/injector.js'
@@ -14,6 +15,8 @@ const CURED_AFTER_MS = 200
 export function logInOnSickDisk(run: Run, server: Server<MeshNode>, illness: 'hung' | 'low'): Promise<void> {
   const { disk } = server.machine
   const play = async (node: MeshNode) => {
+    // The server stays aside for a while after a disk that was full by a fault.
+    while (coreOf(node).disk.isAside) await pauseOf(node, CURED_AFTER_MS)
     const patient = new Guest('patient', IDENTITY)
     await patient.visit(node)
     await patient.visit(node)
