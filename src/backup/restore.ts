@@ -6,6 +6,7 @@ import { removeIfThere, writeTextFile } from '../base/util/text-file.js'
 import { CONFIG_NAME } from '../data-directory/config-file.js'
 import { homeOf } from '../data-directory/data-directory.js'
 import { writeClusterFile } from '../durable/commit/cluster-file.js'
+import { RESTORED_FILE } from '../durable/commit/copied-directory.js'
 import { restoreAccess } from '../node/access/restore.js'
 import { RESTORED_SAVES } from '../node/health/advice.js'
 import { RESTORED_ALONE_NAME, UNFINISHED_RESTORE_NAME } from '../node/lifecycle/restored-directory.js'
@@ -103,6 +104,7 @@ export async function restoreBackup(
     const copy = (some: readonly string[]) => copyFiles(disk, backup, dataDir, some)
     if (rehearsal) await markRehearsal(environment, dataDir)
     if (rejoinsGroup) await writeTextFile(disk, { directory: dataDir, name: RESTORED_ALONE_NAME }, ALONE_NOTE)
+    if (!wholeMesh) await writeTextFile(disk, { directory: dataDir, name: RESTORED_FILE }, '\n')
     await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
     // A backup of 1.0.0 names its mesh only in the manifest.
     await writeClusterFile(disk, dataDir, manifest.cluster_id)

@@ -8,6 +8,8 @@ import type { DirectoryPlace, Disk } from '../../base/ports/environment.js'
 export const MOVED_FILE = 'moved'
 /** The other answer to `confirmMoves`: the original may still run. It too counts for one start. */
 export const COPY_FILE = 'copy'
+/** A restore of one server leaves this answer, so that the operator needs none. It says `COPY_FILE` wherever that is asked. */
+export const RESTORED_FILE = 'restored'
 
 /**
  * What has happened to a data directory since its server last ran. With 'only-copy' that does not matter, because the
@@ -46,10 +48,11 @@ export async function findMove(
 
 /**
  * With `confirmMoves`, a directory becomes a copy only on the operator's word, because that cannot be undone. Returns
- * whether the directory holds `COPY_FILE`. @throws ConfigError
+ * the files that have answered. @throws ConfigError
  */
-export async function requireAnswer(disk: Disk, directory: string, move: Move): Promise<boolean> {
-  const saysCopy = (await disk.list(directory)).includes(COPY_FILE)
+export async function requireAnswer(disk: Disk, directory: string, move: Move): Promise<string[]> {
+  const answers = (await disk.list(directory)).filter((name) => name === COPY_FILE || name === RESTORED_FILE)
+  const saysCopy = answers.includes(COPY_FILE)
   if (saysCopy && (move === 'moved' || move === 'only-copy')) {
     const other = move === 'moved' ? `the file \`${MOVED_FILE}\`` : '`onlyCopy` (`only_copy` in config.json)'
     throw new ConfigError(
@@ -61,7 +64,7 @@ export async function requireAnswer(disk: Disk, directory: string, move: Move): 
       `${directory} holds the file \`${COPY_FILE}\`, but the server cannot tell it from the original. ` +
         'Remove the file if the server last ran here. If this is a snapshot of another volume, copy its files into a new directory and start there',
     )
-  if (move === 'copied' && !saysCopy)
+  if (move === 'copied' && answers.length === 0)
     throw new ConfigError(
       `${directory} was moved, copied or restored since the server last ran, and its data is unchanged. ` +
         'Create an empty file in it, without an ending such as .txt, and start again. ' +
@@ -69,5 +72,5 @@ export async function requireAnswer(disk: Disk, directory: string, move: Move): 
         `Name it \`${COPY_FILE}\` if the original may run: the server then gives up its rights to items, its checkpoints and its vote. ` +
         'If no copy ever runs, as with the volume of a container, set `onlyCopy` (`only_copy` in config.json) instead, or the variable SILO_MESH_ONLY_COPY=true',
     )
-  return saysCopy
+  return answers
 }
