@@ -102,7 +102,7 @@ function withCommands(context: CommandContext, setExitCode: (code: number) => vo
   addStatus(program, context)
   addDoctor(program, context, setExitCode)
   addDashboard(program, context)
-  addMembers(program, context)
+  addMembers(program, context, setExitCode)
   addKey(program, context)
   addLeave(program, context)
   addStorage(program, context)

@@ -86,15 +86,17 @@ t.test('the items of a retired server are reported as out of reach until they ha
   t.match(
     await until(async () => {
       const ran = await a.run(['members', 'retire', 'd'])
-      return ran.exitCode === 0 && ran
+      return ran.stdout.includes('is retired') && ran
     }),
-    { stderr: /process of d is only frozen.*exists twice/ },
+    { exitCode: 75, stdout: /waits for c/, stderr: /process of d is only frozen.*exists twice/ },
   )
   t.match(await finding(b, 'rights', /items are out of reach, because their rights lie/), {
     message: /^40 items are out of reach.* d from before/,
     remedy: /once (b, )?c can/,
   })
   await mesh.start('c', { listen, raft: RAFT })
+  await until(async () => (await a.run(['members', 'retire', 'd'])).exitCode, { is: 0 })
+  t.equal((await a.node.storage('vault').take('diamond', 40)).amount, 40n)
   await healthy(b)
 })
 

@@ -1,8 +1,11 @@
 import type { Command } from 'commander'
+import type { Given } from '../../admin/routes.js'
+import { pause } from '../../base/util/deadline.js'
 import { describeSpan } from '../../base/util/span.js'
 import type { CommandContext } from '../../terminal/context.js'
 import { painter, printJson, printTable, type Tone } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
+import { ExitCode } from '../exit-codes.js'
 import { addClientOptions, addTimeout, ask, askAll, type CommonOptions, type TimedOptions } from './common.js'
 import { requireConsent } from './consent.js'
 import { printKey } from './key.js'
@@ -24,11 +27,17 @@ a server of 0.10.0 keeps unsaved moves from being corrected.
 A clean stop, or a port that refuses connections, shows that the server has ended, and a disposable one needs no
 consent. A keeper usually inherits the items, unless provisional withdrawals are open, which only a game can take
 back. An heir that has just been restored, or has returned with only its keys, keeps them out of reach for
-former_grace_ms.`
+former_grace_ms.
+
+The command exits with 0 once the items are back, and with 75 if that takes over 30 s. The retirement then goes on,
+and repeating the command waits for it again.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.
 The command needs --yes, or an answer in a terminal, where \`members retire\` does, and for a running server that may write.`
+
+/** How long the command waits for the items of a retired server, and how often it looks. */
+const RECLAIM = { withinMs: 30_000, everyMs: 250 } as const
 
 const YES = ['-y, --yes', 'go on even if that may double or lose items'] as const
 
@@ -36,7 +45,11 @@ interface RetireOptions extends TimedOptions {
   readonly yes?: boolean
 }
 
-export function addMembers(program: Command, context: CommandContext): void {
+export function addMembers(
+  program: Command,
+  context: CommandContext,
+  setExitCode: (code: number) => void,
+): void {
   const command = program.command('members').description('List the servers of the mesh')
   addClientOptions(command).action((options: CommonOptions) => members(context, options))
   const releasing = program
@@ -55,7 +68,9 @@ export function addMembers(program: Command, context: CommandContext): void {
   addTimeout(addClientOptions(retiring))
     .option(...YES)
     .addHelpText('after', `\n${RETIRING}`)
-    .action((servers: string[], options: RetireOptions) => retire(context, servers, options))
+    .action(async (servers: string[], options: RetireOptions) =>
+      setExitCode(await retire(context, servers, options)),
+    )
   const removing = command
     .command('remove')
     .argument('<server...>', 'servers that are not trusted any more')
@@ -81,32 +96,59 @@ async function retire(
   context: CommandContext,
   servers: string[],
   { timeoutMs, yes, ...options }: RetireOptions,
-): Promise<void> {
+): Promise<number> {
   const input = { server_ids: servers, timeout_ms: timeoutMs }
   const risks = await risksOfRetiring(context, options, servers, 'retire')
   await requireConsent(context, risks, 'Retire all the same?', yes)
-  const done = await ask(context, options, 'members_retire', input, timeoutMs)
+  await ask(context, options, 'members_retire', input, timeoutMs)
   context.stderr.write(
     `If the process of ${plain(servers.join(', '))} is only frozen or cut off, end it now, because whatever it still hands out exists twice.\n`,
   )
-  if (options.json) {
-    printJson(context.stdout, done)
-    return
+  const retiring = await awaitReclaim(context, options, servers)
+  if (options.json) printJson(context.stdout, { retiring })
+  else printRetirements(context, servers, retiring)
+  return retiring.some(({ server_id }) => servers.includes(server_id)) ? ExitCode.tryAgain : ExitCode.ok
+}
+
+type Retiring = Given<'members_retire'>['retiring']
+
+/** Returns the retirements that are still open when those of the servers are over, or the time is up. */
+async function awaitReclaim(
+  context: CommandContext,
+  options: CommonOptions,
+  servers: string[],
+): Promise<Retiring> {
+  const { clock, keepProcessAlive, scheduler } = context.environment
+  const untilMs = clock.monotonicMs() + RECLAIM.withinMs
+  const letProcessEnd = keepProcessAlive()
+  try {
+    for (let looks = 0; ; looks++) {
+      const { retiring } = await ask(context, options, 'status', {})
+      const isOpen = retiring.some(({ server_id }) => servers.includes(server_id))
+      if (!isOpen || clock.monotonicMs() >= untilMs) return retiring
+      if (looks === 1) context.stderr.write('Waiting for the other servers to reclaim the items.\n')
+      await pause(scheduler, RECLAIM.everyMs)
+    }
+  } finally {
+    letProcessEnd()
   }
-  for (const { phase, server_id, waits_for } of done.retiring) {
+}
+
+function printRetirements(context: CommandContext, servers: string[], retiring: Retiring): void {
+  for (const { phase, server_id, waits_for } of retiring) {
     const others = waits_for.join(', ')
     const what = phase === 'taken' ? `is reclaimed by ${others}` : `waits for ${others}`
     context.stdout.write(
       `${server_id} is retired, and ${others === '' ? 'is about to be reclaimed' : what}\n`,
     )
   }
-  if (done.retiring.some(({ phase, waits_for }) => phase === 'fenced' && waits_for.length > 0))
+  if (retiring.some(({ phase, waits_for }) => phase === 'fenced' && waits_for.length > 0))
     context.stderr.write(
       'The items and saves of a retired server stay out of reach until those that it waits for have reported. Start any of them that is off, or retire it too if it is gone for good.\n',
     )
   // A retirement that is over is no longer listed.
   for (const server of servers)
-    if (!done.retiring.some(({ server_id }) => server_id === server))
+    if (!retiring.some(({ server_id }) => server_id === server))
       context.stdout.write(`${plain(server)} is retired\n`)
 }
 
