@@ -106,6 +106,7 @@ const GATE = [
   'node/events/gaps',
   'node/history/container-lines',
   'node/membership/equals',
+  'node/membership/replacement',
   'node/membership/loading',
   'node/membership/standing',
   'node/mesh-node',

@@ -29,6 +29,7 @@ export function nodeOptions(run: Run, server: number, generation: number): MeshN
     durability: options.durability[server]!,
     ...(options.durability[server] === 'memory' ? {} : { dataDir: '/data' }),
     dormantStorages: options.dormancy !== undefined,
+    confirmMoves: false,
     ...rolesOf(options, server),
     ...(options.withoutBatching?.includes(server) && { batchContainers: false }),
     ...(options.beats?.without.includes(server) && { beats: false, preloadOnTake: false }),

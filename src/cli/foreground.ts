@@ -134,7 +134,7 @@ function refusal(node: MeshNode, dataDir: string): Promise<never> {
       if (by !== 'remote' || !FINAL_REFUSALS.has(reason)) return
       const advice =
         reason === 'name-in-use'
-          ? `if this server has lost its disk, run \`silo-mesh release ${node.identity.serverId}\` on another server and repeat; ` +
+          ? `if this server has lost its disk, run \`silo-mesh members retire ${node.identity.serverId}\` on another server and repeat; ` +
             `otherwise give another --server, and remove ${dataDir}`
           : `check the token, and remove ${dataDir} before you try another`
       reject(

@@ -46,6 +46,7 @@ import type { Joining } from '../mesh/membership/joining.js'
 import { MemberDirectory } from '../mesh/membership/members.js'
 import type { MeshView } from '../mesh/membership/mesh-view.js'
 import type { Presence } from '../mesh/membership/presence.js'
+import type { Replacements } from '../mesh/membership/replacements.js'
 import type { Retirements } from '../mesh/membership/retirements.js'
 import type { StartupCheck } from '../mesh/membership/startup-check.js'
 import type { StoppedMembers } from '../mesh/membership/stopped-members.js'
@@ -104,6 +105,7 @@ import { scanHoldings } from './status/storage-scan.js'
 import type { ContainerRunner } from './status/transfer-runs.js'
 import { StorageHandles } from './storage-handles.js'
 import { HostedWorlds } from './worlds/hosted-worlds.js'
+import { InheritedWorlds } from './worlds/inherited-worlds.js'
 import { WorldLoads } from './worlds/world-loads.js'
 
 /**
@@ -137,6 +139,9 @@ export class NodeCore implements DeskHost, StorageHost {
   readonly standingReport: StandingReport
   readonly departedNames: DepartedNames
   readonly disposableServers: DisposableServers
+  readonly replacements: Replacements
+  readonly losses: OpenParts['losses']
+  readonly inheritedWorlds: InheritedWorlds
   /** Undefined unless this server is disposable. */
   readonly disposable: DisposableRules | undefined
   readonly itemNames = new RenamedIds()
@@ -192,6 +197,7 @@ export class NodeCore implements DeskHost, StorageHost {
     // The order matters: a step may read the parts built before it, and reaches later parts only through callbacks.
     const { shared } = durableState.partitions
     const names = this.itemNames
+    this.losses = opened.losses
     this.startedMs = environment.clock.monotonicMs()
     this.emitter = new NodeEmitter(config.logger)
     this.changes = new StateChanges(this)
@@ -203,6 +209,7 @@ export class NodeCore implements DeskHost, StorageHost {
       clock: environment.clock,
       nameFreedMs: nameFreedMs(config),
       isDisposable: config.disposable,
+      hasLoaded: () => this.hasLoaded,
       isHeard: (server) => this.view.isHeard(server),
       isLinked: () => this.links.links.size > 0,
       isLeaving: () => this.stopping !== undefined || this.membershipError !== undefined,
@@ -306,6 +313,7 @@ export class NodeCore implements DeskHost, StorageHost {
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
     this.worldLoads = new WorldLoads(this)
+    this.inheritedWorlds = new InheritedWorlds(this)
 
     // The strong group and everything built on it.
     const structure = buildStructure(this, parts)
@@ -320,6 +328,7 @@ export class NodeCore implements DeskHost, StorageHost {
     this.stoppedMembers = structure.stoppedMembers
     this.departedNames = structure.departedNames
     this.disposableServers = structure.disposableServers
+    this.replacements = structure.replacements
     this.startStrong = structure.start
 
     this.auditor = buildAuditor(this)

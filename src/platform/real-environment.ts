@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import type { Environment, Scheduler, Timer } from '../base/ports/environment.js'
 import { plain } from '../base/util/visible-text.js'
+import { machineName } from './machine-name.js'
 import { createRealClock } from './real-clock.js'
 import { createRealCompressor } from './real-compressor.js'
 import { createRealDisk } from './real-disk.js'
@@ -30,6 +31,7 @@ export function createRealEnvironment(): Environment {
     compressor: createRealCompressor(),
     signer: realSigner,
     processName: `pid ${process.pid} on ${hostname()}`,
+    machineName: machineName(),
     machineMemory: createRealMachineMemory(),
     warn: (message) => process.emitWarning(plain(message), 'SiloMeshWarning'),
     keepProcessAlive: () => {

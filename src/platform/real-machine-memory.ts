@@ -3,8 +3,8 @@ import fs from 'node:fs'
 import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { MAX_MACHINE_MEMORY_BYTES, type MachineMemory } from '../base/ports/environment.js'
+import { BOOT_ID_FILE } from './machine-name.js'
 
-const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id'
 const OWNER_ONLY = 0o700
 const CONTENTS_LENGTH = 2 * MAX_MACHINE_MEMORY_BYTES + 64
 /** Files that one process keeps open. Beyond that the one that was opened first is closed. */

@@ -96,6 +96,10 @@ export interface SaveParts extends CheckpointParts {
   readonly awaitFirstLink: (signal: AbortSignal) => Promise<void>
   /** Whether loads wait for the Raft group, as they do while `mayReportStand`, while a restore of the whole mesh may be unknown here, and briefly after every restart. */
   readonly awaitsStrongKeys: () => boolean
+  /** The error for a load that has waited for that in vain. Undefined during a wait that ends by itself. */
+  readonly noStrongKeys: () => Error | undefined
+  /** The monotonic time until which that wait is part of every start. */
+  readonly startEndsMs: number
   /** The part of that which only an operator may be able to end: this server was restored alone, and has not found its mesh. */
   readonly isRejoining: () => boolean
   /** Whether a server of that name has ever been retired or has left. */

@@ -82,6 +82,7 @@ export class Machine {
       disk: new ProcessDisk(process, this.disk),
       signer: virtualSigner,
       compressor: new VirtualCompressor(process),
+      machineName: this.disk.place.machine,
       machineMemory: {
         read: (name) => this.#memory.get(name),
         write: (name, bytes) => {

@@ -299,11 +299,11 @@ t.test('a founder that waits for its peers is told to start them', async (t) => 
   t.match(remedyOf('b already belongs to one, whose leader has yet to add this server'), /^A leader adds/)
 })
 
-t.test('the remedy for a name in use says which name to release, and where', async (t) => {
+t.test('the remedy for a name in use says which name to free, and where', async (t) => {
   const remedyOf = (by: string) => {
     const refusals = [{ ...wrongSecret, serverId: 'b', reason: 'name-in-use', by }]
     return judge(facts({ b: dead, refusals })).findings.find(({ check }) => check === 'links')?.remedy
   }
-  t.match(remedyOf('local'), /lost its data directory or its key, run `silo-mesh release b`\.$/)
-  t.match(remedyOf('remote'), /`silo-mesh release a` on another server\.$/)
+  t.match(remedyOf('local'), /lost its key, run `silo-mesh release b`\.$/)
+  t.match(remedyOf('remote'), /`silo-mesh members retire a` on another server\.$/)
 })

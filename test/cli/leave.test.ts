@@ -122,6 +122,7 @@ t.test('a retirement needs --yes only where unsaved moves would not be corrected
   }
   t.equal(coreOf(nodes.a).retirements.get('c'), undefined)
   seeAs({ c: crashed })
+  coreOf(nodes.a).links.processes.isDown = async () => false
   for (const command of ['retire', 'remove'])
     t.match(await a.run(['members', command, 'c']), {
       exitCode: 77,
@@ -134,7 +135,6 @@ t.test('a server whose port refuses connections has ended, so its retirement nee
   const nodes = await new LoopbackMesh(t).linked({ a: { found: true, raft: RAFT }, b: { role: 'member' } })
   const a = await serve(nodes.a)
   const { processes } = coreOf(nodes.a).links
-  coreOf(nodes.b).links.processes.askToBeWatched()
   await until(() => nodes.a.members.list()[1]?.status, { is: 'alive' })
   const [self, other] = nodes.a.members.list()
   nodes.a.members.list = () => [self!, { ...other!, status: 'dead', silentMs: 60_000 }]

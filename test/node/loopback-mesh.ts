@@ -35,6 +35,8 @@ export class LoopbackMesh {
       // Keepers move idle rights after some seconds, which in real time would race with the test.
       ...(options.kind === undefined && { keeper: false }),
       ...(options.dataDir === undefined && { durability: 'memory' }),
+      // Tests copy directories in order to start them as copies.
+      confirmMoves: false,
       ...options,
     })
     this.running.add(node)

@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { ForkedProgram } from '../../src/platform/forked-program.js'
@@ -27,6 +27,7 @@ t.test('a frozen server wakes up next to its replacement: deposits of both survi
   await until(() => quantity(), { is: 1n })
   frozen.signal('SIGSTOP')
   cpSync(directory, `${directory}-copy`, { recursive: true })
+  writeFileSync(`${directory}-copy/copy`, '')
   const replacement = start(`${directory}-copy`)
   await replacement.ask('deposit', 10)
   await until(() => quantity(), { is: 11n })

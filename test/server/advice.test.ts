@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { OFF_MARKER } from '../../src/durable/ledger/off-marker.js'
@@ -35,6 +35,8 @@ t.test('a copied project works again after the commands of its log, as they are 
   const early = await silo(['raft', 'recover', '--accept-data-loss', '-d', join(copy, 'node')])
   t.match(early.stderr, 'was moved, copied or restored', 'only the game knows whether it is the only copy')
 
+  await t.rejects(start(t, copy), { code: 'CONFIG_INVALID', message: /`moved` if.*`copy` if/ })
+  writeFileSync(join(copy, 'node/copy'), '')
   const { server, warnings } = await start(t, copy)
   const advised = (command: string) =>
     until(() => new RegExp(`\`silo-mesh (${command}.*?)\``).exec(warnings.join())?.[1]?.split(' '))

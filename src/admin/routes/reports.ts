@@ -302,6 +302,12 @@ export const reportRoutes = {
     { server_ids: v.array(v.string()), timeout_ms: timeoutMs },
     v.object({ retiring: v.array(retiring) }),
   ),
+  saves_dismiss: call(
+    'POST /v1/saves/dismiss',
+    "Forget this server's reports of lost or doubled items, and get them",
+    {},
+    v.object({ reports: v.array(v.string()) }),
+  ),
   saves: stream(
     'GET /v1/saves/unreconciled',
     'List the saves that only this server can reconcile',

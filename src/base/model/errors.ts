@@ -683,7 +683,7 @@ export const JOIN_REFUSALS: Readonly<Record<JoinRefusal, string>> = {
   expired: `this token has expired. ${ASK_AGAIN}`,
   revoked: `this token was revoked. ${ASK_AGAIN}`,
   'name-in-use':
-    'the name belongs to a server with another key. If this server has lost its disk, run `silo-mesh release <its name>` on another server, and repeat. Otherwise take another name',
+    'the name belongs to a server with another key. If this server has lost its disk, run `silo-mesh members retire <its name>` on another server, and repeat. Otherwise take another name',
   'no-quorum': 'no majority of the Raft group answers. Repeat later with the same token and directory',
   busy: 'the mesh is busy with other tokens, or with a rotation. Repeat with the same token and directory',
   unreachable: 'no server that the token names answers. Check the network, and repeat',

@@ -24,6 +24,11 @@ export function silentLinkMs(detector: DetectorTimings): number {
   return Math.max(SILENT_LINK_FLOOR_MS, 2 * normalSilenceMs(detector) + 2 * detector.heartbeatIntervalMs)
 }
 
+/** A peer that has been silent for longer has missed a heartbeat, and may have played unheard. */
+export function unsteadyAfterMs({ heartbeatIntervalMs }: DetectorTimings): number {
+  return 2 * heartbeatIntervalMs
+}
+
 /** The name of a server without a disk is free again once its former process counts as dead, which is within this time. */
 export function nameFreedMs(detector: DetectorTimings): number {
   return Math.max(15_000, 5 * normalSilenceMs(detector))

@@ -31,6 +31,8 @@ export interface Environment {
   readonly tuning?: Partial<Tuning> | undefined
   /** @internal How an operator finds this process, such as 'pid 4711 on zone-1'. */
   readonly processName?: string
+  /** @internal It is the same for all processes on this machine, at least until a reboot, and differs on every other one. */
+  readonly machineName?: string
   /** Storage that outlives a process but not a reboot. */
   readonly machineMemory: MachineMemory
   /**

@@ -4,7 +4,7 @@ import type { CommandContext } from '../../terminal/context.js'
 import { printJson } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import { UsageError } from '../errors.js'
-import { addClientOptions, addTimeout, ask, type TimedOptions } from './common.js'
+import { addClientOptions, addTimeout, ask, type CommonOptions, type TimedOptions } from './common.js'
 
 interface SaveOptions extends TimedOptions {
   readonly player?: string
@@ -60,6 +60,11 @@ export function addSaveDecisions(saves: Command, context: CommandContext): void 
   subcommand('settle', 'Make the unsaved moves of a player final', SETTLING).action((options: SaveOptions) =>
     settle(context, options),
   )
+  addClientOptions(
+    saves
+      .command('dismiss')
+      .description("List this server's reports of lost or doubled items, and forget them"),
+  ).action((options: CommonOptions) => dismiss(context, options))
 }
 
 async function accept(context: CommandContext, options: SaveOptions): Promise<void> {
@@ -104,6 +109,12 @@ async function settle(context: CommandContext, options: SaveOptions): Promise<vo
   const done = await ask(context, options, 'save_settle', save)
   if (options.json) printJson(context.stdout, done)
   else context.stdout.write(`made ${done.moves} of the moves of ${save.kind} ${plain(save.id)} final\n`)
+}
+
+async function dismiss(context: CommandContext, options: CommonOptions): Promise<void> {
+  const done = await ask(context, options, 'saves_dismiss', {})
+  if (options.json) printJson(context.stdout, done)
+  else context.stdout.write([...done.reports, `reports dismissed: ${done.reports.length}\n`].join('\n'))
 }
 
 /** @throws UsageError */

@@ -37,6 +37,8 @@ export interface AdmissionOptions {
   readonly areNamesStale: () => boolean
   readonly refusedBy: () => string | undefined
   readonly hasDisk: (serverId: string) => boolean
+  /** Called for a server that has never loaded its mesh, and is refused because another key has its name. */
+  readonly onSuccessor: (hello: Hello) => void
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
   /** See `Lineage.refusal`. */
@@ -149,6 +151,7 @@ export class Admission {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
       if (this.options.areNamesStale())
         return { reason: 'stopping', detail: 'its list of servers is out of date' }
+      if (hello.features.includes(FIRST_LOAD_FEATURE)) this.options.onSuccessor(hello)
       const detail = `the name '${hello.serverId}' belongs to a server with ${this.describeOwner(hello.serverId)}`
       return { reason: 'name-in-use', detail }
     }

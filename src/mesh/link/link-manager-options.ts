@@ -33,6 +33,8 @@ export interface LinkManagerOptions {
   readonly passingFeatures?: () => readonly string[]
   /** See `OpenLinkOptions`. */
   readonly silentLinkMs?: number
+  /** See `unsteadyAfterMs`. Without it, this server witnesses the end of no process. */
+  readonly unsteadyAfterMs?: number
   /** See `Outbound`. */
   readonly joinsQueues?: boolean
   /** Compress large frames when the peer can too. Default true. */

@@ -44,6 +44,7 @@ import { processFeature } from './namesakes.js'
 import { OpenLink } from './open-link.js'
 import { PeerProcesses } from './peer-processes.js'
 import { RefusalLog } from './refusal-log.js'
+import { Successors } from './successors.js'
 import { leadsTo, type Transport, Transports } from './transports.js'
 import { Turns } from './turns.js'
 
@@ -65,6 +66,7 @@ export class LinkManager {
   readonly instanceId: string
   readonly refusals: RefusalLog
   readonly processes: PeerProcesses
+  readonly successors: Successors
   /** A link is removed when it closes. Beyond `MAX_LINKS`, further ones are refused with `too-many-links`. */
   private readonly open = new Map<string, OpenLink>()
   /** At most `MAX_GREETINGS` incoming ones, each removed when it ends. */
@@ -108,8 +110,10 @@ export class LinkManager {
       clock,
       scheduler,
       stopping,
+      unsteadyAfterMs: options.unsteadyAfterMs ?? 0,
       dial: (address) => this.connect(address),
     })
+    this.successors = new Successors(clock)
     this.dialler = new Dialler({
       clock,
       scheduler,
@@ -132,6 +136,7 @@ export class LinkManager {
       areNamesStale: () => options.areNamesStale?.() ?? false,
       refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
+      onSuccessor: ({ features, serverId }) => this.successors.seen(serverId, features),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) =>
         options.unnamed?.refusal(hello, channel.remotePublicKey) ??
@@ -430,6 +435,7 @@ export class LinkManager {
       turns: this.turns,
       joinsQueues: this.options.joinsQueues,
       silentLinkMs: this.options.silentLinkMs,
+      unsteadyAfterMs: this.options.unsteadyAfterMs,
       compression: hello.features.includes(DEFLATE_FEATURE) ? this.compression : undefined,
       onDown: (down, reason) => this.onDown(down, reason),
     })
@@ -442,6 +448,7 @@ export class LinkManager {
     this.lineage?.linkUp(hello)
     this.options.unnamed?.linkUp(link.remote)
     this.processes.linkUp(link)
+    this.successors.linked(hello.serverId)
     this.refusals.linked(hello.serverId, hello.listenAddress, channel.remoteAddress)
     this.options.logger.info({ serverId: hello.serverId, address: channel.remoteAddress }, 'link up')
     this.events.push(() => link.setHandler(this.options.owner.linkUp(link)))
@@ -465,7 +472,7 @@ export class LinkManager {
     // A link that was refused as it opened was never announced to the owner.
     if (this.open.get(serverId) !== link) return
     this.open.delete(serverId)
-    this.processes.linkDown(link)
+    this.processes.linkDown(link, reason)
     const { logger, owner, environment } = this.options
     const fields = { serverId, reason: reason.reason, by: reason.by }
     if (reason.error === undefined) logger.info(fields, 'link down')

@@ -75,6 +75,8 @@ export interface Link {
   readonly closed: boolean
   /** Monotonic milliseconds when the last bytes arrived. */
   readonly lastHeardMs: number
+  /** Monotonic milliseconds since when the peer has not been silent for `unsteadyAfterMs`. */
+  readonly steadySinceMs: number
   /**
    * Queues an encoded message ahead of all bulk. It leaves within this turn when the channel has space. A peer that
    * does not take them until `MAX_CONTROL_QUEUE_BYTES` are waiting loses the link. No effect when closed.

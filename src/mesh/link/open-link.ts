@@ -51,6 +51,8 @@ export interface OpenLinkOptions {
   readonly joinsQueues?: boolean | undefined
   /** The silence after which the link is closed. */
   readonly silentLinkMs?: number | undefined
+  /** See `unsteadyAfterMs`. By default, no silence counts. */
+  readonly unsteadyAfterMs?: number | undefined
   /** Called once, when the link closes. */
   readonly onDown: (link: OpenLink, reason: LinkDownReason) => void
 }
@@ -72,6 +74,7 @@ export class OpenLink implements Link {
     pauses: 0,
   }
   lastHeardMs: number
+  steadySinceMs: number
   closed = false
   /** Takes over the channel after the hello exchange. */
   readonly channelHandler: ChannelHandler = {
@@ -100,6 +103,7 @@ export class OpenLink implements Link {
     this.way = options.way
     this.openedMs = environment.clock.monotonicMs()
     this.lastHeardMs = this.openedMs
+    this.steadySinceMs = this.openedMs
     this.outbound = new Outbound(
       channel,
       options.compression,
@@ -187,7 +191,10 @@ export class OpenLink implements Link {
   }
 
   private onFrame(frame: Uint8Array): void {
-    this.lastHeardMs = this.options.environment.clock.monotonicMs()
+    const { environment, unsteadyAfterMs = Number.POSITIVE_INFINITY } = this.options
+    const nowMs = environment.clock.monotonicMs()
+    if (nowMs - this.lastHeardMs > unsteadyAfterMs) this.steadySinceMs = nowMs
+    this.lastHeardMs = nowMs
     this.quietTicks = 0
     this.inbound.receive(frame)
   }

@@ -5,7 +5,8 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Channel, Clock, Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
-import type { Link } from './link.js'
+import type { Link, LinkDownReason } from './link.js'
+import { whereaboutsIn } from './successors.js'
 
 /** The most servers whose processes are remembered. The one that has linked least recently is forgotten first. */
 const MAX_SERVERS = 1_024
@@ -20,24 +21,44 @@ const CHECK_EVERY_MS = 250
 const LAST_HEARTBEAT_MS = 1_000
 /** How long an operator's question waits for a port that has refused connections before. */
 const KNOCK_MS = 1_000
+/** How often, and for how long, the port of a lasting server is watched after its process has ended. */
+const WATCH = { everyMs: 2_000, forMs: 3_600_000 } as const
+/** A port that has been out of sight for longer may have had a process that played. One lost knock fits into this time. */
+const OUT_OF_SIGHT_MS = 3 * WATCH.everyMs
+
+/** The end of a process that was heard until its side closed the link. */
+export interface WitnessedEnd {
+  readonly machine: string
+  /** Whether the process's own port has been reachable ever since, and its server has not listened there. */
+  readonly isPortVacant: boolean
+}
 
 interface PeerProcess {
   readonly instanceId: string
   readonly replica: ReplicaId
+  readonly publicKey: Uint8Array
+  /** Undefined unless its server is lasting. */
+  readonly machine: string | undefined
   /** Undefined once it has closed. */
   link: Link | undefined
   /** The instance ids of the watched processes that this one has succeeded. */
   readonly former: readonly string[]
   /** Where this process has accepted a connection without a proxy or address translation in between. */
   directAddress?: string
-  /** Whether it has asked to be watched. A mesh without take-overs makes no connections for that, and remembers nobody. */
+  /** Whether it is lasting, or has asked to be watched. Other processes cost no connections, and are not remembered. */
   isWatched?: true
+  /** Whether it has asked, as a server does whose saves can be taken over. */
+  hasTakeOver?: true
   isDiallingBack?: boolean
   /** A first attempt to reach its port directly has ended, or it has no port. */
   wasTried?: true
   isRefused?: boolean
   /** The monotonic time at which its link has closed. */
   unlinkedMs?: number
+  /** Its side has closed the link, and it had been heard without a gap until then. */
+  wasHeardToEnd?: boolean
+  /** The monotonic time until which its port has been seen to be vacant without a gap. */
+  vacantUntilMs?: number | undefined
   /** The monotonic time before which its port is not checked again. */
   nextCheckMs: number
 }
@@ -46,6 +67,8 @@ export interface PeerProcessPorts {
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly stopping: AbortSignal
+  /** See `unsteadyAfterMs`. */
+  readonly unsteadyAfterMs: number
   /** Opens a channel, and does not greet. @throws DialError */
   dial(address: string): Promise<Channel>
 }
@@ -64,15 +87,17 @@ export class PeerProcesses {
   constructor(private readonly ports: PeerProcessPorts) {}
 
   linkUp(link: Link): void {
-    const { instanceId, serverId } = link.remote
+    const { features, instanceId, publicKey, serverId } = link.remote
     const known = this.latest.get(serverId)
     const former = known ? [...(known.isWatched ? [known.instanceId] : []), ...known.former] : []
-    const process =
+    const process: PeerProcess =
       known?.instanceId === instanceId
-        ? Object.assign(known, { link, isRefused: false })
+        ? Object.assign(known, { link, isRefused: false, wasHeardToEnd: false, vacantUntilMs: undefined })
         : {
             instanceId,
             replica: link.remote.replicaId,
+            publicKey,
+            machine: whereaboutsIn(features).machine,
             link,
             former: former.filter((id) => id !== instanceId).slice(0, MAX_FORMER),
             nextCheckMs: 0,
@@ -81,6 +106,7 @@ export class PeerProcesses {
     this.latest.set(serverId, process)
     if (this.latest.size > MAX_SERVERS) this.latest.delete(this.latest.keys().next().value!)
     if (this.wantsWatching) askToWatch(link)
+    if (process.machine !== undefined) this.reach(process, link)
   }
 
   /** From now on, peers may need evidence that this process has ended. */
@@ -94,6 +120,11 @@ export class PeerProcesses {
   watch(link: Link): void {
     const process = this.latest.get(link.remote.serverId)
     if (process?.link !== link) return
+    process.hasTakeOver = true
+    this.reach(process, link)
+  }
+
+  private reach(process: PeerProcess, link: Link): void {
     process.isWatched = true
     if (link.remote.listenAddress === '') process.wasTried = true
     if (link.remote.listenAddress === '' || process.isDiallingBack) return
@@ -102,13 +133,21 @@ export class PeerProcesses {
   }
 
   /** Checks the port at once, because the machine itself may soon be gone too. */
-  linkDown(link: Link): void {
+  linkDown(link: Link, { by }: LinkDownReason): void {
+    const { clock, unsteadyAfterMs } = this.ports
     const { serverId } = link.remote
     const process = this.latest.get(serverId)
     if (process?.link !== link) return
     process.link = undefined
-    process.unlinkedMs = this.ports.clock.monotonicMs()
-    if (process.isWatched) void this.checkPort(process)
+    const nowMs = clock.monotonicMs()
+    process.unlinkedMs = nowMs
+    // What arrives in one burst with the end, after a silence, may lack the writes that the process had yet to send.
+    process.wasHeardToEnd =
+      by !== 'local' &&
+      nowMs - link.lastHeardMs <= unsteadyAfterMs &&
+      nowMs - link.steadySinceMs >= unsteadyAfterMs
+    process.vacantUntilMs = process.wasHeardToEnd && process.directAddress !== undefined ? nowMs : undefined
+    if (process.isWatched) void this.checkPort(process).then(() => this.watchPort(serverId, process, nowMs))
     else if (process.former.length === 0) this.latest.delete(serverId)
   }
 
@@ -146,17 +185,30 @@ export class PeerProcesses {
    * one may have been heard through others, and its port must still refuse connections.
    */
   async isDown(server: string, silentMs: number): Promise<boolean> {
-    const { clock, scheduler, stopping } = this.ports
-    const { directAddress, isRefused, unlinkedMs = 0 } = this.latest.get(server) ?? {}
-    if (!isRefused || clock.monotonicMs() - silentMs > unlinkedMs + LAST_HEARTBEAT_MS) return false
-    const found = await Promise.race([this.knock(directAddress!), pause(scheduler, KNOCK_MS, stopping)])
-    return found instanceof DialError && found.isRefused
+    const { scheduler, stopping } = this.ports
+    const process = this.latest.get(server)
+    if (!process?.isRefused || this.wasHeardLater(process, silentMs)) return false
+    const knock = this.knock(process.directAddress!)
+    return isRefusal(await Promise.race([knock, pause(scheduler, KNOCK_MS, stopping)]))
+  }
+
+  /** How the last process of a lasting server with that key has ended, if this server heard it until then and nobody has since. */
+  witnessedEnd(server: string, publicKey: Uint8Array, silentMs: number): WitnessedEnd | undefined {
+    const process = this.latest.get(server)
+    if (!process?.wasHeardToEnd || process.machine === undefined) return undefined
+    if (!sameBytes(process.publicKey, publicKey) || this.wasHeardLater(process, silentMs)) return undefined
+    const hasLooked = process.vacantUntilMs !== process.unlinkedMs
+    return { machine: process.machine, isPortVacant: hasLooked && this.isInSight(process) }
+  }
+
+  private wasHeardLater({ unlinkedMs = 0 }: PeerProcess, silentMs: number): boolean {
+    return this.ports.clock.monotonicMs() - silentMs > unlinkedMs + LAST_HEARTBEAT_MS
   }
 
   /** The linked servers with take-over whose crash this server could not tell from silence, because it cannot reach their ports directly. */
   unwatchable(): string[] {
-    return [...this.latest].flatMap(([server, { directAddress, link, wasTried }]) =>
-      link && wasTried && directAddress === undefined ? [server] : [],
+    return [...this.latest].flatMap(([server, { directAddress, hasTakeOver, link, wasTried }]) =>
+      link && hasTakeOver && wasTried && directAddress === undefined ? [server] : [],
     )
   }
 
@@ -183,7 +235,35 @@ export class PeerProcesses {
     if (stopping.aborted) return
     const found = await this.knock(directAddress)
     process.nextCheckMs = clock.monotonicMs() + CHECK_EVERY_MS
-    if (found instanceof DialError && found.isRefused && !process.link) process.isRefused = true
+    if (isRefusal(found) && !process.link) process.isRefused = true
+    this.noteVacancy(process, found)
+  }
+
+  /** A supervisor may start the server again with its disk, and that process may play while it is cut off. */
+  private async watchPort(server: string, process: PeerProcess, unlinkedMs: number): Promise<void> {
+    const { clock, scheduler, stopping } = this.ports
+    const isWorthWatching = () =>
+      process.machine !== undefined &&
+      this.latest.get(server) === process &&
+      process.unlinkedMs === unlinkedMs &&
+      this.isInSight(process) &&
+      clock.monotonicMs() < unlinkedMs + WATCH.forMs &&
+      !stopping.aborted
+    while (isWorthWatching()) {
+      await pause(scheduler, WATCH.everyMs, stopping)
+      if (isWorthWatching()) this.noteVacancy(process, await this.knock(process.directAddress!))
+    }
+  }
+
+  private noteVacancy(process: PeerProcess, found: Channel | Error): void {
+    if (!this.isInSight(process) || (found instanceof Error && !isRefusal(found))) return
+    const isBack = !(found instanceof Error) && sameBytes(found.remotePublicKey, process.publicKey)
+    process.vacantUntilMs = isBack ? undefined : this.ports.clock.monotonicMs()
+    if (isBack) process.wasHeardToEnd = false
+  }
+
+  private isInSight({ vacantUntilMs }: PeerProcess): boolean {
+    return vacantUntilMs !== undefined && this.ports.clock.monotonicMs() - vacantUntilMs <= OUT_OF_SIGHT_MS
   }
 
   /** Connects and hangs up. A greeting would compete with the link that exists. */
@@ -197,6 +277,10 @@ export class PeerProcesses {
       return error as Error
     }
   }
+}
+
+function isRefusal(found: unknown): boolean {
+  return found instanceof DialError && found.isRefused
 }
 
 function askToWatch(link: Link): void {

@@ -348,6 +348,11 @@ export class MeshView {
     return hosts.flatMap(([server]) => (server === this.self || this.isAlive(server) ? [server] : [])).sort()
   }
 
+  /** Whether another member hosts the world, running or not. */
+  hasOtherHost(world: string): boolean {
+    return this.knownServers(partitionOfWorld(world)).length > 1
+  }
+
   /** The start time, by its own clock, of the longest-running live server other than this one. */
   oldestStartMs(): number {
     const starts = [...this.directory.members()]

@@ -39,6 +39,8 @@ export interface AdminAccess
   hasLiveHost(world: string): boolean
   /** Whether logins wait, because this server was restored alone and has not found its mesh. */
   isRejoining(): boolean
+  /** See `LossReports.dismiss`. */
+  dismissLosses(): Promise<string[]>
   /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
   mayLackWrites(server: string, world: string): boolean
   /** Whether the stored save may lack moves that only this server can undo. */
@@ -104,6 +106,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
       !core.view.isDisposable(server) && !(await core.links.processes.isDown(server, silentMs)),
     hasLiveHost: (world) => core.view.hostsOf(world).length > 0,
     isRejoining: () => core.saves.isRejoining,
+    dismissLosses: () => core.losses.dismiss(),
     hasOpenMoves: (scope) => core.durableState.checkpoints.hasOpenMoves(scopeKey(scope)),
     lendSaves: (open) => core.saves.reconciler.lend(open),
     isDisposed: () => core.config.disposable && core.membershipError instanceof ServerRetiredError,

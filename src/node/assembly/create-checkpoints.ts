@@ -20,9 +20,10 @@ import { type AdmissionParts, StoreAdmission } from '../../saves/stores/store-ad
 import { StoreLimiter } from '../../saves/stores/store-limiter.js'
 import { PendingLogouts } from '../../saves/writing/pending-logouts.js'
 import { alertOf } from '../alert.js'
+import { START_WAIT_MS } from '../lifecycle/first-load.js'
 import { isRehearsal } from '../lifecycle/rehearsal.js'
 import { watchRejoining } from '../lifecycle/restored-directory.js'
-import { awaitFirstLink, isLogConfirmed } from '../lifecycle/standing.js'
+import { awaitFirstLink, isLogConfirmed, noStrongKeys } from '../lifecycle/standing.js'
 import type { NodeCore } from '../node-core.js'
 import { readRepairs } from './read-repairs.js'
 import { tallyParts } from './tally-parts.js'
@@ -142,7 +143,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     replica: () => core.durableState.incarnation.replica,
     acceptances,
     ...storeParts(core),
-    outdated: new OutdatedSaves({ ...parts, acceptances, alert }),
+    outdated: new OutdatedSaves({ ...parts, acceptances, alert }, core.losses),
     numbers: new SaveNumbers({ ...parts, logger: config.logger }),
     owners: new OwnerWatch({
       clock,
@@ -188,6 +189,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
       core.freshness.isAwaited ||
       isRejoining() ||
       links.lineage?.inherited !== undefined,
+    noStrongKeys: () => noStrongKeys(core, isRejoining()),
+    startEndsMs: core.startedMs + START_WAIT_MS,
     isRejoining,
     hasEverDeparted: (server) => view.hasEverDeparted(server),
     ...tallyParts(core),

@@ -31,6 +31,7 @@ import { DepartedNames } from '../../mesh/membership/departed-names.js'
 import { DisposableServers } from '../../mesh/membership/disposable-servers.js'
 import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { raftLinks } from '../../mesh/membership/mesh-view.js'
+import { Replacements } from '../../mesh/membership/replacements.js'
 import { RetirementRecords } from '../../mesh/membership/retirement-records.js'
 import { Retirements } from '../../mesh/membership/retirements.js'
 import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
@@ -71,6 +72,8 @@ export interface StructureOptions extends NodeParts {
   readonly changed: (partition: Partition, entry: EntryRow) => void
   /** Called when the set of members has changed. */
   readonly membersChanged: () => void
+  /** See `ReplacementsOptions`. */
+  readonly hasLoaded: (host: string, world: string) => boolean
   /** See `RetirementsOptions`. */
   readonly onTaken: (entry: Retirement) => void
 }
@@ -87,6 +90,7 @@ export interface Structure {
   readonly stoppedMembers: StoppedMembers
   readonly departedNames: DepartedNames
   readonly disposableServers: DisposableServers
+  readonly replacements: Replacements
   /** Joins the strong group. It must wait until this server's replica identity is settled. */
   readonly start: () => void
 }
@@ -238,6 +242,15 @@ export function createStructure(options: StructureOptions): Structure {
     gone: durableState.partitions.gone,
     group: () => strong.status(),
   })
+  const replacements = new Replacements({
+    ...{ environment, logger, retirements, serverId, store, view },
+    directory: options.directory,
+    processes: links.processes,
+    successors: links.successors,
+    silentMs: (server) => gossip.membership.detail(server, environment.clock.monotonicMs())?.silentMs,
+    canWrite: () => options.canWrite() && !options.isOnFirstLoad(),
+    hasLoaded: options.hasLoaded,
+  })
   // A game can read the journal's copy at once, so the feeds must report every change from that copy on.
   for (const feed of [registry.feed, registry.containerFeed]) {
     feed.start()
@@ -275,6 +288,7 @@ export function createStructure(options: StructureOptions): Structure {
     stoppedMembers,
     departedNames,
     disposableServers,
+    replacements,
     start,
   }
 }

@@ -3,6 +3,7 @@ import { checkClusterFile } from '../../durable/commit/cluster-file.js'
 import type { DurableState } from '../../durable/commit/durable-state.js'
 import { loadServerKey, readSecrets, SERVER_KEY_NAME } from '../../mesh/trust/key-files.js'
 import { KeyRing } from '../../mesh/trust/key-ring.js'
+import { LossReports } from '../../saves/handover/loss-reports.js'
 import type { NodeConfig } from '../config/config.js'
 import { wasLeaving } from '../lifecycle/interrupted-leave.js'
 import { isOffline } from '../lifecycle/offline-network.js'
@@ -18,6 +19,7 @@ export interface OpenParts {
   readonly durableState: DurableState
   readonly keyPair: KeyPair
   readonly swarm: Swarm | undefined
+  readonly losses: LossReports
   /** The last run ended in the middle of `leave`. */
   readonly isLeaving: boolean
   /** Set if the data directory has yet to learn the name of its mesh. */
@@ -52,8 +54,9 @@ export async function openParts(config: NodeConfig, environment: Environment): P
     const unnamed = needsName
       ? await UnnamedDirectory.open({ ...config, dataDir }, environment, durableState)
       : undefined
+    const losses = await LossReports.open(config, environment)
     const swarm = await openSwarm(config, environment)
-    return { secret: secrets.first, ring, durableState, keyPair, swarm, isLeaving, unnamed }
+    return { secret: secrets.first, ring, durableState, keyPair, swarm, isLeaving, unnamed, losses }
   } catch (error) {
     await durableState.close()
     throw error

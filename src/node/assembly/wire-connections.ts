@@ -120,6 +120,7 @@ export function buildJoining(core: NodeCore): Joining {
         config.logger.warn({}, describeSkew(skew))
       if (view.formerWrites.refreshStranded()) config.logger.warn({}, STRANDED)
       core.readiness.reach(undefined)
+      core.inheritedWorlds.look()
       updateReachable(core)
     },
     onAdmitted: () => consistency.membersMayDiffer(),

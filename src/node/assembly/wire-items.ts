@@ -60,7 +60,11 @@ export function buildStructure(core: NodeCore, parts: NodeParts): Structure {
     withdrawals: core.settlements,
     changed: (partition, entry) => core.changes.changedHere(partition, entry),
     membersChanged: () => core.changes.membersChanged(),
-    onTaken: (entry) => core.returned.taken(entry),
+    hasLoaded: (host, world) => core.worldLoads.isLoadedAt(host, world),
+    onTaken: (entry) => {
+      core.returned.taken(entry)
+      core.inheritedWorlds.look()
+    },
   })
 }
 

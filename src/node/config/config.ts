@@ -91,8 +91,14 @@ export interface MeshNodeOptions {
    */
   readonly onlyCopy?: boolean
   /**
+   * Declares that the platform ends this server's process before it starts another one of its name, as a StatefulSet does. A
+   * server that returns with an empty `dataDir` then replaces its former self on another machine too. If the former process
+   * does run on, both can spend the same items. Default false.
+   */
+  readonly onlyProcess?: boolean
+  /**
    * Refuses to start on a `dataDir` that turns up in another place, until the operator has put a file named `moved` or
-   * `copy` into it. Otherwise it is taken for a copy, which loses its checkpoints and its vote for good. Default false.
+   * `copy` into it. With false it is taken for a copy, which loses its checkpoints and its vote for good. Default true.
    */
   readonly confirmMoves?: boolean
   /**
@@ -457,6 +463,7 @@ function checkTogether(config: CheckedOptions): void {
   if (config.standingReport && found)
     throw new ConfigError('standingReport: a founder votes, so found a mesh with another server')
   if (config.onlyCopy && dataDir === undefined) throw new ConfigError('onlyCopy: it needs a dataDir')
+  if (config.onlyProcess && dataDir === undefined) throw new ConfigError('onlyProcess: it needs a dataDir')
   if (found && dataDir === undefined && !ephemeral)
     throw new ConfigError(
       'found: without a dataDir, the Raft group is forgotten at the next start. Give a dataDir, or accept that with ephemeral: true',
@@ -473,4 +480,9 @@ function checkNames({ clusterId, serverId, worlds, itemNamespace, itemScales }: 
   } catch (error) {
     throw new ConfigError((error as Error).message, { cause: error })
   }
+}
+
+/** Whether the server has a disk on which the mesh relies. */
+export function isLasting({ dataDir, disposable, observer }: NodeConfig): boolean {
+  return dataDir !== undefined && !disposable && !observer
 }

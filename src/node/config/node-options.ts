@@ -271,12 +271,19 @@ export const NODE_OPTIONS = {
     meaning:
       'true if no other process ever runs on a copy of the data directory, as with the volume of a Docker container or pod',
   },
-  confirmMoves: {
+  onlyProcess: {
     schema: v.boolean(),
     default: false,
     inFile: true,
     meaning:
-      'true to refuse a start in another place until the data directory holds a file named `moved` or `copy`',
+      'true if the platform ends a process before it starts another of its name, so that an empty server may replace its former self on another machine',
+  },
+  confirmMoves: {
+    schema: v.boolean(),
+    default: true,
+    inFile: true,
+    meaning:
+      'whether a start in another place is refused until the data directory holds a file named `moved` or `copy`; with false, it counts as a copy',
   },
   dormantStorages: {
     schema: v.boolean(),

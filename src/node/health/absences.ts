@@ -1,3 +1,4 @@
+import { refusedNameRemedy } from '../../base/model/remedies.js'
 import { isHolderRunning } from '../../mesh/link/namesakes.js'
 import { SILENCE } from '../../mesh/link/open-link.js'
 import type { LastingReason, LastingRefusal } from '../../mesh/link/refusal-log.js'
@@ -63,16 +64,26 @@ export function refusalsOf({ refusals, servers }: HealthFacts): KnownRefusal[] {
 const awaitsRetirement = ({ by, member, reason }: KnownRefusal): boolean =>
   reason === 'name-in-use' && by !== 'remote' && member?.isDisposable === true && isAway(member)
 
-/** A name is released on a server that refuses it. */
-function remedyOfNameInUse({ by, member, serverId }: KnownRefusal, self: string): string {
-  const name = by === 'remote' ? self : serverId || member?.serverId || '<its name>'
-  const where = by === 'remote' ? ' on another server' : ''
-  return `Stop the second process of that name. If the server has lost its data directory or its key, run \`silo-mesh release ${name}\`${where}.`
+function remedyOfNameInUse({ by, member, serverId }: KnownRefusal, facts: HealthFacts): string {
+  const { hasLoaded = false, replacements, status } = facts
+  const stop = 'Stop the second process of that name.'
+  if (by === 'remote') return `${stop} ${refusedNameRemedy(status.serverId, hasLoaded)}.`
+  const name = serverId || member?.serverId || '<its name>'
+  const obstacle = replacements?.get(name)
+  if (obstacle === undefined)
+    return `${stop} If the server has lost its key, run \`silo-mesh release ${name}\`.`
+  const command = isOnlyVoter(facts, name) ? 'release' : 'members retire'
+  return `${name} has returned with an empty data directory, and has not replaced its former self because ${obstacle}. Start it with its former directory if that still exists. Otherwise make sure that the former process has ended, and run \`silo-mesh ${command} ${name}\`.`
+}
+
+/** Nobody can retire such a server. */
+function isOnlyVoter({ raft }: HealthFacts, server: string): boolean {
+  return raft?.peers.every(({ serverId, voter }) => !voter || serverId === server) === true
 }
 
 export function describeRefusal(
   refusal: KnownRefusal,
-  self: string,
+  facts: HealthFacts,
 ): {
   readonly message: string
   readonly remedy: string
@@ -86,7 +97,7 @@ export function describeRefusal(
   const remedy = awaitsRetirement(refusal)
     ? `The new server is admitted once the former one of its name is retired. ${comingRetirement(peer)}`
     : reason === 'name-in-use'
-      ? remedyOfNameInUse(refusal, self)
+      ? remedyOfNameInUse(refusal, facts)
       : REMEDIES[reason]
   return { message: `${who} (${reason}): ${detail}`, remedy }
 }

@@ -1,5 +1,6 @@
 import { describeUnidentified, REMEDY_OF_UNIDENTIFIED } from '../../saves/core/store-refusals.js'
 import type { StoreGroup, StoreLabel } from '../../saves/core/store-uses.js'
+import { REJOINING_REMEDY } from '../lifecycle/restored-directory.js'
 import { isAway, isOffDuty, isStopped } from './absences.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
@@ -29,10 +30,8 @@ export const RESTORED_SAVES: Advice = {
 
 export const RESTORED_ALONE: Advice = {
   topic: 'saves',
-  message: 'this server was restored without its mesh, and its logins wait until it finds that mesh',
-  remedy:
-    'Start a server that was not restored, or the backend that has the data. If all those are lost, stop this server, empty its ' +
-    'directory, and repeat `backup restore` with --whole-mesh.',
+  message: 'this server was restored without its mesh, and admits no login until it finds that mesh',
+  remedy: REJOINING_REMEDY,
 }
 
 export function advise(facts: HealthFacts): Advice[] {

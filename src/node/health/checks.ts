@@ -1,4 +1,5 @@
 import { flagOfScope } from '../../base/model/advised-commands.js'
+import { refusedNameRemedy } from '../../base/model/remedies.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
@@ -132,11 +133,11 @@ export const CHECKS = {
     }
   },
 
-  *identity({ status, writesRefused }) {
+  *identity({ hasLoaded = false, status, writesRefused }) {
     if (status.nameRefused !== undefined)
       yield failure(
         `the name of this server is refused by ${status.nameRefused}`,
-        `If this process was started by mistake, stop it. If it replaces a lost server, run \`silo-mesh release ${status.serverId}\` on another one. If it is the original, stop its clone. The name of a lost disposable server becomes free by itself.`,
+        `If this process was started by mistake, stop it. If it is the original, stop its clone. ${refusedNameRemedy(status.serverId, hasLoaded)}. The name of a lost disposable server becomes free by itself.`,
       )
     if (writesRefused !== undefined)
       yield failure(
@@ -165,7 +166,7 @@ export const CHECKS = {
         facts.olderServers?.some(({ serverId }) => serverId === refused)
       )
         continue
-      const { message, remedy } = describeRefusal(refusal, facts.status.serverId)
+      const { message, remedy } = describeRefusal(refusal, facts)
       yield (voters || writers || refusal.reason === 'other-restore' ? failure : warning)(message, remedy)
     }
   },
@@ -410,12 +411,12 @@ export const CHECKS = {
     if (saves?.outdated)
       yield warning(
         saves.outdated,
-        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. A save that was reset on purpose needs nothing. `silo-mesh saves accept --player <id>` lets a refused one load as it is, and `--world <id>` does so for a chest.',
+        'Find out what brought the older save back, such as a restore or a plugin that syncs inventories, and put the newest one in its place. A save that was reset on purpose needs nothing. `silo-mesh saves accept --player <id>` lets a refused one load as it is, and `--world <id>` does so for a chest. A report of doubled or lost items stays until `silo-mesh saves dismiss`.',
       )
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        "This server's log lists every such save, whereas this finding ends after a day or at a restart. Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why the save is behind.",
+        'Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why the save is behind. `silo-mesh saves dismiss` then lists all such reports, and ends this finding.',
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst

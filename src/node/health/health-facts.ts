@@ -52,6 +52,10 @@ export interface HealthFacts {
   /** See `PeerProcesses.unwatchable`. */
   readonly unwatchable?: readonly string[]
   readonly refusals: readonly LastingRefusal[]
+  /** Whether this server has a copy of its mesh. */
+  readonly hasLoaded?: boolean
+  /** See `Replacements.obstacles`. */
+  readonly replacements?: ReadonlyMap<string, string>
   readonly olderServers?: readonly OlderServer[]
   /** See `NodeSwarm.blockedByNat`. */
   readonly blockedByNat?: readonly string[]

@@ -4,7 +4,7 @@ import { worldOfPartition } from '../../durable/commit/partitions.js'
 import type { NodeCore } from '../node-core.js'
 
 /** How long a start waits for its mesh. */
-const START_WAIT_MS = 10_000
+export const START_WAIT_MS = 10_000
 /** A server without a copy is of no use before its load ends, so it waits this long while it reaches a peer or a backend. */
 const FIRST_LOAD_WAIT_MS = 60_000
 const LOOK_EVERY_MS = 20

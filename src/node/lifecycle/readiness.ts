@@ -1,4 +1,5 @@
 import { LinkRefusedError } from '../../base/model/errors.js'
+import { refusedNameRemedy } from '../../base/model/remedies.js'
 import { type ServerStanding, standingOf } from '../../base/model/standing.js'
 import type { Clock } from '../../base/ports/environment.js'
 import { Milestone } from '../../durable/commit/write-group.js'
@@ -19,6 +20,8 @@ export interface ReadinessPorts {
   /** After this time, the name of a server without a disk is no longer refused just because its former process seems alive. */
   readonly nameFreedMs: number
   readonly isDisposable: boolean
+  /** Whether it has a copy of its mesh. Such a server has lost only its key. */
+  hasLoaded(): boolean
   isHeard(server: string): boolean
   isLinked(): boolean
   /** Whether the server is stopping, was retired, or has not finished leaving. */
@@ -91,7 +94,7 @@ export class Readiness extends Milestone<undefined> {
         ports.onRefused(peer)
       }
     }
-    this.fail(new LinkRefusedError('name-in-use', this.nameRefused + this.ifFormerIsLost), false)
+    this.fail(new LinkRefusedError('name-in-use', this.nameRefused + this.remedy), false)
   }
 
   private stayOut(): void {
@@ -107,11 +110,12 @@ export class Readiness extends Milestone<undefined> {
   }
 
   /** A refusal does not say whether the name's owner is disposable, but the successor of such a server usually is so itself. */
-  private get ifFormerIsLost(): string {
-    const { isDisposable, serverId } = this.ports
-    return isDisposable && !this.staysOut
+  private get remedy(): string {
+    const { hasDisk, hasLoaded, isDisposable, serverId } = this.ports
+    if (this.staysOut || !(hasDisk || this.isRefusedByMember)) return ''
+    return isDisposable
       ? `. If a lost disposable server had the name, just wait: the mesh retires it, by default after two minutes, and then admits this one. \`silo-mesh members retire ${serverId}\` on another server shortens the wait`
-      : ''
+      : `. ${refusedNameRemedy(serverId, hasLoaded())}`
   }
 
   forgetRefusal(): void {
@@ -144,7 +148,7 @@ export class Readiness extends Milestone<undefined> {
     if (!this.isRefusedByMember || this.standing !== 'refused') return
     throw new LinkRefusedError(
       'name-in-use',
-      `${this.nameRefused}. This server takes no players and no items. Start it under a new name or with its former data directory, or run \`silo-mesh release ${this.ports.serverId}\` on another server if no other process has that name${this.ifFormerIsLost}`,
+      `${this.nameRefused}. This server takes no players and no items. Start it under a new name or with its former data directory${this.remedy}`,
     )
   }
 

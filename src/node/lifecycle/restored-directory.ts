@@ -11,6 +11,10 @@ export const UNFINISHED_RESTORE_NAME = 'restore-unfinished'
 /** Marks a server that was restored without its mesh, until its copy of the strong keys is current. */
 export const RESTORED_ALONE_NAME = 'restored-alone'
 
+export const REJOINING_REMEDY =
+  'Start a server that was not restored, or the backend that has the data. If all those are lost, stop this server, empty its ' +
+  'directory, and repeat `backup restore` with --whole-mesh.'
+
 const ofRestores = new WeakSet<Environment>()
 
 /** Lets the node that gets this environment start on an unfinished restore. No option does, so that no game can. */
@@ -54,7 +58,7 @@ export function watchRejoining(
   if (!isRestoredAlone) return () => false
   logger.warn(
     {},
-    "this server was restored from a backup, and its logins wait until it has met a server that was not, or a backend that has the mesh's data. If those are lost too, restore with --whole-mesh",
+    "this server was restored from a backup, and admits no login until it has met a server that was not, or a backend that has the mesh's data. If those are lost too, restore with --whole-mesh",
   )
   let isRejoining = true
   freshness.listen(() => {

@@ -19,10 +19,12 @@ import type { WithdrawalDrivers } from '../../items/withdrawals/withdrawal-drive
 import type { DepartedNames } from '../../mesh/membership/departed-names.js'
 import type { DisposableServers } from '../../mesh/membership/disposable-servers.js'
 import type { Presence } from '../../mesh/membership/presence.js'
+import type { Replacements } from '../../mesh/membership/replacements.js'
 import type { Retirements } from '../../mesh/membership/retirements.js'
 import type { StartupCheck } from '../../mesh/membership/startup-check.js'
 import type { WriterIdentity } from '../../mesh/membership/writer-identity.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
+import type { LossReports } from '../../saves/handover/loss-reports.js'
 import { CellKind } from '../../state/model/cell.js'
 import type { EventParts } from '../assembly/create-events.js'
 import type { GarbageCollector } from '../assembly/create-garbage-collector.js'
@@ -42,6 +44,8 @@ export interface ShutDownParts extends LeavingParts {
   readonly departedNames: DepartedNames
   readonly disk: Pick<DiskWatch, 'isAside'>
   readonly disposableServers: DisposableServers
+  readonly replacements: Replacements
+  readonly losses: LossReports
   readonly duplicates: DuplicateWatch
   readonly events: EventParts
   readonly freshness: StoreFreshness
@@ -131,6 +135,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
     core.freshness,
     core.departedNames,
     core.disposableServers,
+    core.replacements,
     core.duplicates,
     core.writerIdentity,
     core.keepers,
@@ -177,6 +182,7 @@ export async function shutDown(core: ShutDownParts, options: ShutDownOptions): P
   if (core.config.dataDir === undefined) reportDropped(core)
   await core.trust.parts.ring.saved
   await core.returned.recorded
+  await core.losses.flush()
   await core.events.stop()
   core.recorder?.writeSums()
   await core.recorder?.containerLines?.close()

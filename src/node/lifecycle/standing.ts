@@ -1,8 +1,9 @@
 /** What a server must have heard from its mesh before it loads saves, or undoes the moves of its earlier runs. */
 
-import { AbortedError, LinkRefusedError, NotRunningError } from '../../base/model/errors.js'
+import { AbortedError, LinkRefusedError, NoQuorumError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline } from '../../base/util/deadline.js'
 import type { NodeCore } from '../node-core.js'
+import { REJOINING_REMEDY } from './restored-directory.js'
 
 const FIRST_LINK_MS = 10_000
 
@@ -24,6 +25,22 @@ export async function awaitFirstLink(core: NodeCore, signal: AbortSignal): Promi
   } finally {
     deadline.dispose()
   }
+}
+
+/** See `SaveParts.noStrongKeys`. */
+export function noStrongKeys(
+  { links, standingReport }: NodeCore,
+  isRejoining: boolean,
+): NoQuorumError | undefined {
+  if (isRejoining)
+    return new NoQuorumError(
+      `this server was restored without its mesh, and admits nobody until it finds that mesh. ${REJOINING_REMEDY}`,
+    )
+  if (!standingReport.holdsLogins && links.lineage?.inherited === undefined) return undefined
+  const server = standingReport.holdsLogins ? 'an occasional server' : 'a server of a restored mesh'
+  return new NoQuorumError(
+    `${server} admits nobody until it has reached a majority of the voters. Start them, or repair the network`,
+  )
 }
 
 /** A retired or restored server has an undo log that the mesh no longer goes by, and only its peers can tell it so. */

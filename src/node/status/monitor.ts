@@ -85,6 +85,8 @@ export class Monitor {
       unfinishedJournals: core.returned.unfinishedJournals(),
       unwatchable: core.links.processes.unwatchable(),
       refusals: core.links.refusals.current(),
+      hasLoaded: core.hasLoaded,
+      replacements: core.replacements.obstacles(),
       olderServers: olderServersOf(core),
       blockedByNat: core.swarm.blockedByNat(core.links.links.values()),
       settingSkews: findSettingSkews(core.directory.members()),

@@ -186,7 +186,7 @@ function refusalOfForeign(
   // A founder without peers founds a second mesh on an empty directory, and `use-store` would keep the two apart.
   const mayBeLost = mesh === known.clusterId && known.choice === undefined
   const firstStep = mayBeLost
-    ? `If this server has lost its data directory while others of its mesh still run, it must rejoin them: stop it, empty its directory again, give it their addresses as \`peers\`, run \`silo-mesh release ${known.serverId}\` on one of them, and start it. Otherwise correct where it keeps its saves.`
+    ? `If this server has lost its data directory while others of its mesh still run, it must rejoin them: stop it, empty its directory again, give it their addresses as \`peers\`, and start it. Otherwise correct where it keeps its saves.`
     : 'Correct where it keeps its saves.'
   return {
     message: `this server loads no ${what} from ${place}, because ${reason}`,

@@ -1,10 +1,11 @@
 import { SaveUnverifiableError } from '../../base/model/errors.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
+import type { Finding, LossReports } from './loss-reports.js'
 
 /** The most replaced saves that are remembered. The one with the oldest login is forgotten first. */
 const MAX_REMEMBERED = 16_384
-/** How long the health check reports a finding. */
+/** How long the health check reports an outdated copy that has cost no item. */
 const REPORTED_MS = 24 * 60 * 60 * 1000
 const MAX_REPORTS = 4_096
 const MAX_QUOTED = 5
@@ -14,11 +15,10 @@ interface Report {
   readonly untilMs: number
 }
 
-/**
- * 'outdated': an older copy of a save was presented. 'doubled': a stored save has or lacks items that had left or
- * arrived outside storages.
- */
-type Finding = 'outdated' | 'doubled'
+interface ReportFields {
+  readonly scope: string
+  readonly [name: string]: unknown
+}
 
 interface ReplacedSave {
   /** The checkpoint of the save that a session loaded. */
@@ -34,23 +34,27 @@ interface ReplacedSave {
  */
 export class OutdatedSaves {
   private readonly replacedSaves = new Map<string, ReplacedSave>()
-  /** By kind and scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
-  private readonly reports = { outdated: new Map<string, Report>(), doubled: new Map<string, Report>() }
+  /** By scope, the latest last. A report is removed after `REPORTED_MS`, or beyond `MAX_REPORTS`. */
+  private readonly reports = new Map<string, Report>()
 
   constructor(
     private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
+    readonly losses: LossReports,
   ) {}
 
   /** What the health check has to report, if anything. */
   problem(kind: Finding): string | undefined {
-    const reports = this.reports[kind]
+    const { losses, reports } = this
     for (const [scope, { untilMs }] of reports) if (this.nowMs() >= untilMs) reports.delete(scope)
-    if (reports.size === 0) return undefined
-    const latestFirst = [...reports.values()].reverse()
-    const quoted = latestFirst.slice(0, MAX_QUOTED).map(({ message }) => message)
-    const rest =
-      reports.size > MAX_QUOTED ? `. The log has such reports for ${reports.size - MAX_QUOTED} more` : ''
-    return quoted.join('. Before that, ') + rest
+    const harmless = kind === 'outdated' ? [...reports.values()].map(({ message }) => message).reverse() : []
+    const lasting = losses.messages(kind)
+    const quoted = [lasting.slice(0, MAX_QUOTED), harmless.slice(0, Math.max(0, MAX_QUOTED - lasting.length))]
+    if (lasting.length + harmless.length === 0) return undefined
+    const more = lasting.length + harmless.length + (lasting.length > 0 ? losses.omitted : 0) - MAX_QUOTED
+    const text = quoted
+      .flatMap((some) => (some.length > 0 ? some.join('. Before that, ') : []))
+      .join('. Besides, ')
+    return more > 0 ? `${text}. The log has such reports for ${more} more` : text
   }
 
   /** Records that the first save of a session has replaced the one that it loaded. */
@@ -105,36 +109,36 @@ export class OutdatedSaves {
   refusal(mark: SaveMark, whyUncorrected?: string): SaveUnverifiableError | undefined {
     if (this.parts.acceptances.use(mark.checkpoint, { isOutdated: true })) return undefined
     const cause = whyUncorrected === undefined ? '' : `, and ${whyUncorrected}`
-    this.reportCopy(mark, `was refused${cause}`)
     const save = { scope: mark.checkpoint.scope, serverId: mark.owner, mark: mark.text }
+    this.report({ scope: save.scope }, `an outdated copy of the save of ${save.scope} was refused${cause}`)
     return new SaveUnverifiableError(save, `it is an outdated copy, which a later save has replaced${cause}`)
   }
 
   /** Reports a copy that waits for a server once, since its game keeps trying. */
   waits({ checkpoint: { scope } }: SaveMark, serverId: string): void {
     const message = `an outdated copy of the save of ${scope} has had to wait for server ${serverId}, without whose ledger it cannot be corrected`
-    if (this.reports.outdated.get(scope)?.message !== message) this.report('outdated', { scope }, message)
+    if (this.reports.get(scope)?.message !== message) this.report({ scope }, message)
   }
 
-  loaded(mark: SaveMark): void {
-    this.reportCopy(mark, 'was loaded, so items may be doubled or lost')
+  loaded({ checkpoint: { scope } }: SaveMark): void {
+    const message = `an outdated copy of the save of ${scope} was loaded, so items may be doubled or lost`
+    this.reportLoss('outdated', { scope }, message)
   }
 
   /** Alerts the operator to a save that is behind the storages or the game, and keeps that for the health check. */
-  report(
-    kind: Finding,
-    fields: { readonly scope: string; readonly [name: string]: unknown },
-    message: string,
-  ): void {
-    const reports = this.reports[kind]
+  report(fields: ReportFields, message: string): void {
+    const { reports } = this
     reports.delete(fields.scope)
     reports.set(fields.scope, { message, untilMs: this.nowMs() + REPORTED_MS })
     if (reports.size > MAX_REPORTS) reports.delete(reports.keys().next().value!)
     this.parts.alert(fields, message)
   }
 
-  private reportCopy({ checkpoint: { scope } }: SaveMark, outcome: string): void {
-    this.report('outdated', { scope }, `an outdated copy of the save of ${scope} ${outcome}`)
+  /** The same for a report that items may be lost or doubled, which stays until an operator dismisses it. */
+  reportLoss(kind: Finding, fields: ReportFields, message: string): void {
+    if (kind === 'outdated') this.reports.delete(fields.scope)
+    this.losses.add(kind, message)
+    this.parts.alert(fields, message)
   }
 
   private findReplaced(mark: SaveMark): ReplacedSave | undefined {

@@ -63,7 +63,7 @@ export function reportSurplus(
   const ofCrafting =
     findings.length > 1 ? '. If the former were crafted from the latter, nothing is lost or doubled' : ''
   const message = `${why}, and the stored save of ${scope} ${findings.join('; it ')}${ofCrafting}`
-  parts.outdated.report('doubled', { scope, left, arrived }, message)
+  parts.outdated.reportLoss('doubled', { scope, left, arrived }, message)
 }
 
 function withSign(changes: ReadonlyMap<string, bigint>, sign: bigint): ItemAmount[] {

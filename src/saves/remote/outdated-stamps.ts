@@ -148,7 +148,7 @@ export class OutdatedStamps {
       ? "That session's unconfirmed moves have been undone. Unless the save was reset on purpose, its confirmed deposits may exist twice"
       : 'Not all moves of that session could be undone, so items may be doubled or lost'
     const message = `the save of ${scope} does not descend from the last session on this server. ${finding}`
-    this.parts.outdated.report(isUndone ? 'outdated' : 'doubled', { scope }, message)
+    this.parts.outdated.reportLoss(isUndone ? 'outdated' : 'doubled', { scope }, message)
   }
 
   /**
@@ -161,7 +161,7 @@ export class OutdatedStamps {
     const finding = recorded.some(({ line, number }) => line === given.line && number === given.number)
       ? 'while its first session was open on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
       : 'although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice'
-    this.parts.outdated.report('outdated', { scope }, `${scope} was opened without a stamp, ${finding}`)
+    this.parts.outdated.report({ scope }, `${scope} was opened without a stamp, ${finding}`)
   }
 
   /**
@@ -198,7 +198,7 @@ export class OutdatedStamps {
     probe?.outdatedSaveCorrected?.({ scope, left: left.reduce((sum, { amount }) => sum + amount, 0n) })
     const message = `an outdated save of ${scope} ${describeTakeBack({ left, taken })}`
     const fields = { scope, left: left.map((move) => ({ ...move, amount: String(move.amount) })) }
-    if (left.length > 0) this.parts.outdated.report('doubled', fields, message)
+    if (left.length > 0) this.parts.outdated.reportLoss('doubled', fields, message)
     else if (taken.length > 0) this.parts.logger.warn({ scope }, message)
     const corrections = taken.map((move) =>
       describeChange(this.parts, { ...move, amount: -move.amount, by: undefined }),

@@ -286,7 +286,7 @@ export class RemoteSessions {
       "a game here could not store a session's last save, because it was taken over or its snapshot failed"
     const ofUnknownItems = `${why}, so what has left the inventory of ${scope} outside storages since its last save may exist twice`
     if (surplus.size > 0) reportSurplus(this.parts, scope, surplus, why)
-    else this.parts.outdated.report('doubled', { scope }, ofUnknownItems)
+    else this.parts.outdated.reportLoss('doubled', { scope }, ofUnknownItems)
   }
 
   /**

@@ -78,7 +78,7 @@ export class Logins {
     const { signal, release } = eitherSignal(checked.isLent ? lendingEnds : stopping, checked.signal)
     try {
       if (!this.parts.hasMetMesh()) await this.parts.awaitFirstLink(signal)
-      if (this.parts.awaitsStrongKeys()) await this.awaitStrongKeys(key, signal)
+      if (this.parts.awaitsStrongKeys()) await this.awaitStrongKeys(key, checked.timeoutMs, signal)
       return await this.openInTurn(key, { ...checked, signal })
     } catch (error) {
       if (!checked.isLent) this.parts.host.playerCounts.loginFailed(scope, error)
@@ -91,9 +91,15 @@ export class Logins {
     }
   }
 
-  /** Waits for the Raft group. Every restart has this wait, so it does not count towards the timeout of a login (invariant F14). */
-  private async awaitStrongKeys(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const { awaitsStrongKeys, host, requireAccepted } = this.parts
+  /** Waits for the Raft group. Every restart has this wait, so the timeout begins only once the start is over (invariant F14). */
+  private async awaitStrongKeys(
+    key: string,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const { awaitsStrongKeys, host, noStrongKeys, requireAccepted, startEndsMs } = this.parts
+    const { clock } = host.environment
+    const untilMs = Math.max(clock.monotonicMs(), startEndsMs) + timeoutMs
     if (this.loginsAwaitingMajority >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} logins already wait for a majority of the Raft group; try again`,
@@ -105,6 +111,8 @@ export class Logins {
         host.requireWritable()
         requireAccepted()
         this.parts.disk.requireNotAside()
+        const error = clock.monotonicMs() >= untilMs && noStrongKeys()
+        if (error) throw error
         await pause(host.environment.scheduler, MAJORITY_POLL_MS, signal)
       }
     } finally {

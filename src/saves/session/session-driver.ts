@@ -496,8 +496,7 @@ export class SessionDriver
           ? 'another server has carried the save over to another store'
           : 'the save has been deleted or replaced, and its last write may not have been stored before that',
       )
-      if (replacement.kind === 'unknown')
-        this.parts.outdated.report('outdated', { scope: this.key }, error.message)
+      if (replacement.kind === 'unknown') this.parts.outdated.report({ scope: this.key }, error.message)
       this.end(error)
       return error
     }
@@ -519,7 +518,7 @@ export class SessionDriver
           )
     // Two logins that race end here too, but before either player has done anything.
     if (kind === 'overwritten' && (this.isOpen || this.state === 'closing'))
-      this.parts.outdated.report('outdated', facts, `${error.message}, so items may be doubled or lost`)
+      this.parts.outdated.reportLoss('outdated', facts, `${error.message}, so items may be doubled or lost`)
     // The game reacts to the end of the session by discarding the inventory, so it is counted first.
     if (replacement.kind === 'taken-over')
       this.reportOutflow(

@@ -27,6 +27,7 @@ function admission(options: Partial<AdmissionOptions>): Admission {
     areNamesStale: () => false,
     refusedBy: () => undefined,
     hasDisk: () => true,
+    onSuccessor: () => undefined,
     isRetired: () => false,
     refusalByLineage: () => undefined,
     isTrusted: () => true,

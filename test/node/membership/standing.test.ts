@@ -13,9 +13,9 @@ import { DIAMOND, inVault } from '../../saves/player.js'
 import { until } from '../../until.js'
 
 const withoutDisk: object = { dataDir: undefined, durability: 'memory' }
-const REFUSED = { code: 'LINK_REFUSED', message: /silo-mesh release mine/ }
+const REFUSED = { code: 'LINK_REFUSED', message: /silo-mesh members retire mine/ }
 
-/** The server `mine` starts again with an empty directory, and reaches nobody at first. */
+/** The server `mine` starts again on another machine with an empty directory, and reaches nobody at first. */
 async function withLostDirectory() {
   const world = await recommendedNetwork()
   const { mesh } = world
@@ -24,6 +24,7 @@ async function withLostDirectory() {
   for (const other of ['lobby', 'hub']) mesh.cut('mine', other)
   const warnings: string[] = []
   const logger = { ...silentLogger, warn: (_: unknown, message: string) => void warnings.push(message) }
+  mesh.ports = { machineName: 'another' }
   const mine = await world.start('mine', { dataDir: '/empty', logger })
   return { ...world, logger, mine, warnings }
 }
@@ -67,7 +68,7 @@ t.test('a server that is refused while it has players takes no moves, and saves 
   const steve = await login(match, 'steve')
   const detail = `the name 'match' belongs to a server with another key${OWNER_HAS_DISK}`
   coreOf(match).emitter.emit('linkRefused', { peer: 'lobby', reason: 'name-in-use', detail, by: 'remote' })
-  const refused = { code: 'LINK_REFUSED', message: /silo-mesh release match/ }
+  const refused = { code: 'LINK_REFUSED', message: /silo-mesh (release|members retire) match/ }
   t.throws(() => steve.vault.insert(DIAMOND, 1), refused)
   await t.rejects(steve.vault.take(DIAMOND, 1), refused)
   steve.bag.items[DIAMOND] = 50
@@ -88,6 +89,21 @@ t.test(
     t.equal((await login(match, 'steve')).diamonds(), 64)
   },
 )
+
+t.test('a login that waits for a majority in vain rejects at its timeout', async (t) => {
+  await using mesh = new TestMesh()
+  const game = { player: { create: () => ({}), inventory: (bag: Record<string, number>) => bag } }
+  const startWeekend = () => mesh.startServer('weekend', { ...game, kind: 'occasional' })
+  await mesh.start('keeper', { kind: 'keeper' })
+  const first = await startWeekend()
+  await mesh.pass(5_000)
+  await mesh.passUntil(first.stop())
+  mesh.crash('keeper')
+  await t.rejects(mesh.passUntil((await startWeekend()).logIn('steve')), {
+    code: 'NO_QUORUM',
+    message: /occasional server.*Start them/,
+  })
+})
 
 t.test('a server without a disk is refused at once under the name of one that has a disk', async (t) => {
   await using world = await recommendedNetwork()

@@ -47,9 +47,6 @@ record NodeSettings(Map<String, String> values) {
             #peers=ws://one.example.org:7001,ws://two.example.org:7001,ws://three.example.org:7001
             #secret_file=../mesh.key
             #
-            # If true, the node asks whether this folder was moved or copied before it changes its data in a new place.
-            #confirm_moves=true
-            #
             # Set this in a container, as on a hosting panel, if no second server ever runs on a copy of this folder.
             #only_copy=true
             #

@@ -1,0 +1,140 @@
+import * as v from 'valibot'
+import type { Logger } from '../../base/model/logger.js'
+import type { Environment } from '../../base/ports/environment.js'
+import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
+import { isoTime } from '../../base/util/time-text.js'
+
+const FILE_NAME = 'losses.json'
+/** Beyond this number the oldest reports are only counted. */
+const MAX_REPORTS = 1_024
+const MAX_MESSAGE_LENGTH = 2_048
+const MAX_FILE_BYTES = 8 * MAX_REPORTS * MAX_MESSAGE_LENGTH
+
+const storedReports = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({
+    version: v.literal(1),
+    omitted: v.number(),
+    reports: v.array(
+      v.object({ kind: v.picklist(['outdated', 'doubled']), at_ms: v.number(), message: v.string() }),
+    ),
+  }),
+)
+
+type Stored = v.InferOutput<typeof storedReports>
+
+/**
+ * 'outdated': an older copy of a save was presented. 'doubled': a stored save has or lacks items that had left or
+ * arrived outside storages.
+ */
+export type Finding = Stored['reports'][number]['kind']
+
+interface LossReportsOptions {
+  readonly dataDir?: string | undefined
+  readonly logger: Logger
+}
+
+/** The reports of items that may be lost or doubled. They stay in the data directory until an operator dismisses them. */
+export class LossReports {
+  /** Settles when the file has all changes so far. It never rejects. */
+  private written: Promise<void> = Promise.resolve()
+  private isWriteDue = false
+  private hasFailed = false
+  /** The reports of earlier runs, whose time the log of this one does not show. */
+  private readonly earlier: WeakSet<object>
+
+  private constructor(
+    private readonly options: LossReportsOptions,
+    private readonly environment: Pick<Environment, 'clock' | 'disk'>,
+    private stored: Stored,
+  ) {
+    this.earlier = new WeakSet(stored.reports)
+  }
+
+  /** A file that cannot be read is no reason to keep the game down, and becomes a report itself. @throws DiskError */
+  static async open(
+    options: LossReportsOptions,
+    environment: Pick<Environment, 'clock' | 'disk'>,
+  ): Promise<LossReports> {
+    const path = options.dataDir && `${options.dataDir}/${FILE_NAME}`
+    const text = path && (await readTextFile(environment.disk, path, MAX_FILE_BYTES))
+    const parsed = v.safeParse(storedReports, text)
+    const reports = new LossReports(options, environment, parsed.success ? parsed.output : none())
+    if (text !== undefined && !parsed.success)
+      reports.add(
+        'doubled',
+        `${path} could not be read, so only the log has the earlier reports of lost items`,
+      )
+    return reports
+  }
+
+  /** The messages of one kind, the latest first. */
+  messages(kind: Finding): string[] {
+    return this.stored.reports
+      .filter((report) => report.kind === kind)
+      .map((report) =>
+        this.earlier.has(report) ? `${report.message} (${isoTime(report.at_ms)})` : report.message,
+      )
+      .reverse()
+  }
+
+  /** The number of reports that had no room. */
+  get omitted(): number {
+    return this.stored.omitted
+  }
+
+  add(kind: Finding, message: string): void {
+    const { stored } = this
+    const atMs = Math.round(this.environment.clock.wallMs())
+    stored.reports.push({ kind, at_ms: atMs, message: message.slice(0, MAX_MESSAGE_LENGTH) })
+    if (stored.reports.length > MAX_REPORTS) {
+      stored.reports.shift()
+      stored.omitted += 1
+    }
+    this.writeSoon()
+  }
+
+  /** Forgets all reports, and resolves to their messages. @throws DiskError */
+  async dismiss(): Promise<string[]> {
+    const messages = this.stored.reports.map(({ at_ms, message }) => `${isoTime(at_ms)}: ${message}`)
+    const before = this.stored
+    this.stored = none()
+    const writing = this.written.then(() => this.write())
+    // The caller hears of a failure, and the reports are kept.
+    this.written = writing.catch(() => {
+      this.stored = { ...before, reports: [...before.reports, ...this.stored.reports].slice(-MAX_REPORTS) }
+    })
+    await writing
+    return messages
+  }
+
+  /** Awaits the file, with another attempt if the last write has failed. It never rejects. */
+  flush(): Promise<void> {
+    if (this.hasFailed) this.writeSoon()
+    return this.written
+  }
+
+  private writeSoon(): void {
+    if (this.isWriteDue) return
+    this.isWriteDue = true
+    this.written = this.written.then(async () => {
+      this.isWriteDue = false
+      this.hasFailed = false
+      await this.write().catch((error: unknown) => {
+        this.hasFailed = true
+        this.options.logger.warn({ error }, 'a report of lost or doubled items may not outlast a restart')
+      })
+    })
+  }
+
+  private async write(): Promise<void> {
+    const { dataDir: directory } = this.options
+    if (directory !== undefined)
+      await writeTextFile(this.environment.disk, { directory, name: FILE_NAME }, JSON.stringify(this.stored))
+  }
+}
+
+function none(): Stored {
+  return { version: 1, omitted: 0, reports: [] }
+}
