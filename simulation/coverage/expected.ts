@@ -206,6 +206,8 @@ export const EXPECTED = {
   everything: {
     retirement: 'must occur',
     'retirement beside a stopped server': 'must occur',
+    replacement: 'must occur',
+    'empty return after a silence': 'must occur',
   },
   'self-founding': {
     'chosen from overlapping lists': 'must occur',
@@ -365,6 +367,7 @@ export const EXPECTED = {
     F12: 'must occur',
     F14: 'must occur',
     F15: 'must occur',
+    F16: 'must occur',
     H1: 'must occur',
     H2: 'must occur',
     H3: 'must occur',

@@ -1,5 +1,6 @@
 import { Founding } from '../../src/consensus/group/core/founding.js'
 import { Keepers } from '../../src/items/keepers/keepers.js'
+import { PeerProcesses } from '../../src/mesh/link/peer-processes.js'
 import { Presence } from '../../src/mesh/membership/presence.js'
 import { ageingMutants } from './ageing.js'
 import { backupMutants } from './backups.js'
@@ -39,6 +40,22 @@ export const everythingMutants: readonly Mutant[] = [
         'areAllEqual',
         () => () => false,
       ),
+  },
+  {
+    ...common,
+    name: 'a-server-that-returns-empty-waits-for-an-operator',
+    invariant: 'F16',
+    apply: (run) => run.override(PeerProcesses.prototype, 'witnessedEnd', () => () => undefined),
+  },
+  {
+    ...common,
+    name: 'a-silent-server-is-replaced',
+    invariant: 'F16',
+    apply: (run) =>
+      run.override(PeerProcesses.prototype, 'witnessedEnd', () => (server) => ({
+        machine: run.members.find(({ name }) => name === server)!.machine.disk.place.machine,
+        isPortVacant: true,
+      })),
   },
   {
     ...common,

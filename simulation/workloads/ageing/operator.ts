@@ -34,6 +34,8 @@ export class Operator {
   private readonly ready = new WeakSet<MeshNode>()
   /** Servers that the operator is working on, so that games and other steps keep away. */
   private readonly busy = new Set<Host>()
+  /** Servers that have returned empty before their retirement, and whose name the mesh may refuse. */
+  private readonly refusable = new Set<Host>()
 
   constructor(
     private readonly run: Run,
@@ -54,7 +56,7 @@ export class Operator {
       (error: unknown) => {
         if (hasCode(error, ENDED)) return
         // A peer that has no majority cannot know that the name is free. The program then waits again.
-        if (!textOf(error).includes(UNCONFIRMED))
+        if (!textOf(error).includes(UNCONFIRMED) && !this.refusable.has(server))
           run.fail('F11', `${server.name} cannot join: ${textOf(error)}`, server.number)
         run.cluster.after(RETRY_MS, () => run.cluster.within(server, () => this.awaitReady(server, node)))
       },
@@ -73,6 +75,14 @@ export class Operator {
     for (const server of servers) this.busy.add(server)
     await work()
     for (const server of servers) this.busy.delete(server)
+  }
+
+  /** Starts a server under a name that is not free yet. */
+  async whileRefused(server: Host, work: () => Promise<void>): Promise<void> {
+    this.refusable.add(server)
+    this.switchOn(server)
+    await work()
+    this.refusable.delete(server)
   }
 
   /** Starts the server, and does not wait for it. */

@@ -8,15 +8,18 @@ import type { Host, Operator } from '../ageing/operator.js'
 import { closeAll, playCalm, settle } from '../deals/calm.js'
 import type { Town } from '../deals/town.js'
 import { hasHandedOver } from '../hand-overs.js'
+import { returnAfterCrash, returnAfterSilence } from './empty-return.js'
 import { Group } from './group.js'
 import { Visitor } from './visitor.js'
 
 const PLAY_MS = 1_500
 const RETIREMENT_SHARE = 0.5
+/** The share of the other seeds in which a server returns empty, and of those in which its end was heard. */
+const EMPTY_RETURNS = { share: 0.6, heardShare: 0.6 } as const
 
 /**
  * What a healed mesh must get done. It has one Raft group, admits its players, hosts a world anywhere and makes a consistent backup.
- * One server is then stopped under play, and in half of the seeds another one is lost and retired. Neither may cost the others anything.
+ * One server is then stopped under play, and in half of the seeds another one is lost and retired. In some others, one returns empty. None of this may cost the others anything.
  */
 export class Calm {
   private readonly group: Group
@@ -46,6 +49,7 @@ export class Calm {
     await playCalm(run, town, { node: operator.steady.node!, forMs: PLAY_MS }, random)
     await this.stopUnderPlay()
     if (random.chance(RETIREMENT_SHARE)) await this.loseServer()
+    else if (random.chance(EMPTY_RETURNS.share)) await this.loseDirectory()
     await this.startAll()
     town.populate()
     await settle(run, town)
@@ -101,6 +105,21 @@ export class Calm {
     await untilRetired(run, operator, this.running)
     await visitor.takeAll(random.pick(this.running), 'F9', `after the retirement of ${lost.name}`)
     run.coverage.count('everything', stopped ? 'retirement beside a stopped server' : 'retirement')
+  }
+
+  /** A supervisor starts a server again that has lost its data directory. Its items come back (F16). */
+  private async loseDirectory(): Promise<void> {
+    const { operator, random, run, visitor } = this
+    await this.startAll()
+    const others = random.shuffle(run.members.filter((server) => server !== operator.steady))
+    const lost = others.find((server) => this.canDoWithout([server]))
+    if (!lost) return
+    await visitor.bank(lost)
+    await untilRetired(run, operator, run.members)
+    const comeBack = random.chance(EMPTY_RETURNS.heardShare) ? returnAfterCrash : returnAfterSilence
+    await comeBack(run, operator, lost)
+    await untilRetired(run, operator, run.members)
+    await visitor.takeAll(random.pick(run.members), 'F16', `after ${lost.name} has returned empty`)
   }
 
   /** The promises hold only while a keeper and a majority of the voters remain. */
