@@ -30,7 +30,7 @@ back. An heir that has just been restored, or has returned with only its keys, k
 former_grace_ms.
 
 The command exits with 0 once the items are back, and with 75 if that takes over 30 s. The retirement then goes on,
-and repeating the command waits for it again.`
+and repeating the command waits for it again. With --yes, it also retires a later server of that name.`
 
 const REMOVING = `They lose their links, whether they run or not, and are retired. What they know lets them in no more: they can return
 only with a new token. All invites end. Look at \`silo-mesh members\` afterwards for names that you do not know.
@@ -97,10 +97,14 @@ async function retire(
   servers: string[],
   { timeoutMs, yes, ...options }: RetireOptions,
 ): Promise<number> {
-  const input = { server_ids: servers, timeout_ms: timeoutMs }
-  const risks = await risksOfRetiring(context, options, servers, 'retire')
-  await requireConsent(context, risks, 'Retire all the same?', yes)
-  await ask(context, options, 'members_retire', input, timeoutMs)
+  // A replacement may have joined under a name whose retirement is still open, and a repeated command does not mean that one.
+  const { retiring: open } = await ask(context, options, 'status', {})
+  const due = servers.filter((server) => yes || !open.some(({ server_id }) => server_id === server))
+  if (due.length > 0) {
+    const risks = await risksOfRetiring(context, options, due, 'retire')
+    await requireConsent(context, risks, 'Retire all the same?', yes)
+    await ask(context, options, 'members_retire', { server_ids: due, timeout_ms: timeoutMs }, timeoutMs)
+  }
   context.stderr.write(
     `If the process of ${plain(servers.join(', '))} is only frozen or cut off, end it now, because whatever it still hands out exists twice.\n`,
   )
