@@ -52,7 +52,7 @@ export class LossReports {
     this.earlier = new WeakSet(stored.reports)
   }
 
-  /** A file that cannot be read is no reason to keep the game down, and becomes a report itself. @throws DiskError */
+  /** A damaged file is no reason to keep the game down, and becomes a report itself. @throws DiskError */
   static async open(
     options: LossReportsOptions,
     environment: Pick<Environment, 'clock' | 'disk'>,
@@ -99,6 +99,7 @@ export class LossReports {
   async dismiss(): Promise<string[]> {
     const messages = this.stored.reports.map(({ at_ms, message }) => `${isoTime(at_ms)}: ${message}`)
     const before = this.stored
+    if (before.omitted > 0) messages.unshift(`only the log has the ${before.omitted} earlier reports`)
     this.stored = none()
     const writing = this.written.then(() => this.write())
     // The caller hears of a failure, and the reports are kept.

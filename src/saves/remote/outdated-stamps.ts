@@ -161,7 +161,7 @@ export class OutdatedStamps {
     const finding = recorded.some(({ line, number }) => line === given.line && number === given.number)
       ? 'while its first session was open on another server. It counts as a second login, so its session ends, and its save has to give up what the first one has deposited'
       : 'although a save with one has been stored. Unless it was reset on purpose, this is a copy from before its first session, and what it has deposited since may exist twice'
-    this.parts.outdated.report({ scope }, `${scope} was opened without a stamp, ${finding}`)
+    this.parts.outdated.reportLoss('outdated', { scope }, `${scope} was opened without a stamp, ${finding}`)
   }
 
   /**
