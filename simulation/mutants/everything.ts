@@ -2,12 +2,17 @@ import { Founding } from '../../src/consensus/group/core/founding.js'
 import { Keepers } from '../../src/items/keepers/keepers.js'
 import { PeerProcesses } from '../../src/mesh/link/peer-processes.js'
 import { Presence } from '../../src/mesh/membership/presence.js'
+import { Replacements } from '../../src/mesh/membership/replacements.js'
 import { ageingMutants } from './ageing.js'
 import { backupMutants } from './backups.js'
 import { dealMutants } from './deals.js'
 import type { Mutant } from './mutant.js'
 import { saveMutants } from './saves.js'
 import { transferMutants } from './transfers.js'
+
+interface Judging {
+  obstacleTo(server: string): string | undefined
+}
 
 const common = { workload: 'everything', withinSeeds: 12 } as const
 
@@ -52,10 +57,12 @@ export const everythingMutants: readonly Mutant[] = [
     name: 'a-silent-server-is-replaced',
     invariant: 'F16',
     apply: (run) =>
-      run.override(PeerProcesses.prototype, 'witnessedEnd', () => (server) => ({
-        machine: run.members.find(({ name }) => name === server)!.machine.disk.place.machine,
-        isPortVacant: true,
-      })),
+      run.override(Replacements.prototype as unknown as Judging, 'obstacleTo', (obstacleTo) => {
+        return function (this: Judging, server) {
+          const obstacle = obstacleTo.call(this, server)
+          return obstacle?.includes('may have played on') ? undefined : obstacle
+        }
+      }),
   },
   {
     ...common,

@@ -6,7 +6,7 @@ const REPLACED_WITHIN_MS = 60_000
 /** A mesh that retires a server unasked does so well within this time. */
 const LEFT_ALONE_MS = 20_000
 /** The links to a server have been steady after this time, and its peers have reached its port. */
-const STEADY_MS = 3_000
+const STEADY_MS = 5_000
 
 /** A supervisor restarts a server that has lost its directory. The mesh has heard it end, and replaces it without an operator (F16). */
 export async function returnAfterCrash(run: Run, operator: Operator, server: Host): Promise<void> {

@@ -38,7 +38,7 @@ export interface AdmissionOptions {
   readonly refusedBy: () => string | undefined
   readonly hasDisk: (serverId: string) => boolean
   /** Called for a server that has never loaded its mesh, and is refused because another key has its name. */
-  readonly onSuccessor: (hello: Hello) => void
+  readonly onSuccessor: (hello: Hello, publicKey: Uint8Array) => void
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
   /** See `Lineage.refusal`. */
@@ -151,7 +151,8 @@ export class Admission {
       if (this.wasRetired) return { reason: 'stopping', detail: 'the server was retired' }
       if (this.options.areNamesStale())
         return { reason: 'stopping', detail: 'its list of servers is out of date' }
-      if (hello.features.includes(FIRST_LOAD_FEATURE)) this.options.onSuccessor(hello)
+      if (hello.features.includes(FIRST_LOAD_FEATURE))
+        this.options.onSuccessor(hello, channel.remotePublicKey)
       const detail = `the name '${hello.serverId}' belongs to a server with ${this.describeOwner(hello.serverId)}`
       return { reason: 'name-in-use', detail }
     }

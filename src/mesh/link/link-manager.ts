@@ -136,7 +136,7 @@ export class LinkManager {
       areNamesStale: () => options.areNamesStale?.() ?? false,
       refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
-      onSuccessor: ({ features, serverId }) => this.successors.seen(serverId, features),
+      onSuccessor: ({ features, serverId }, key) => this.successors.seen(serverId, features, key),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) =>
         options.unnamed?.refusal(hello, channel.remotePublicKey) ??

@@ -29,8 +29,14 @@ const OUT_OF_SIGHT_MS = 3 * WATCH.everyMs
 /** The end of a process that was heard until its side closed the link. */
 export interface WitnessedEnd {
   readonly machine: string
+  /** The monotonic time of the end. */
+  readonly atMs: number
+  /** For how long before its end the process had been heard without a gap. */
+  readonly steadyMs: number
   /** Whether the process's own port has been reachable ever since, and its server has not listened there. */
-  readonly isPortVacant: boolean
+  readonly isPortInSight: boolean
+  /** The key of the server that answered the latest knock at that port. */
+  readonly occupant: Uint8Array | undefined
 }
 
 interface PeerProcess {
@@ -57,6 +63,9 @@ interface PeerProcess {
   unlinkedMs?: number
   /** Its side has closed the link, and it had been heard without a gap until then. */
   wasHeardToEnd?: boolean
+  /** See `WitnessedEnd`. */
+  steadyMs?: number
+  occupant?: Uint8Array | undefined
   /** The monotonic time until which its port has been seen to be vacant without a gap. */
   vacantUntilMs?: number | undefined
   /** The monotonic time before which its port is not checked again. */
@@ -141,11 +150,11 @@ export class PeerProcesses {
     process.link = undefined
     const nowMs = clock.monotonicMs()
     process.unlinkedMs = nowMs
+    process.steadyMs = nowMs - link.steadySinceMs
+    process.occupant = undefined
     // What arrives in one burst with the end, after a silence, may lack the writes that the process had yet to send.
     process.wasHeardToEnd =
-      by !== 'local' &&
-      nowMs - link.lastHeardMs <= unsteadyAfterMs &&
-      nowMs - link.steadySinceMs >= unsteadyAfterMs
+      by !== 'local' && nowMs - link.lastHeardMs <= unsteadyAfterMs && process.steadyMs >= unsteadyAfterMs
     process.vacantUntilMs = process.wasHeardToEnd && process.directAddress !== undefined ? nowMs : undefined
     if (process.isWatched) void this.checkPort(process).then(() => this.watchPort(serverId, process, nowMs))
     else if (process.former.length === 0) this.latest.delete(serverId)
@@ -197,8 +206,15 @@ export class PeerProcesses {
     const process = this.latest.get(server)
     if (!process?.wasHeardToEnd || process.machine === undefined) return undefined
     if (!sameBytes(process.publicKey, publicKey) || this.wasHeardLater(process, silentMs)) return undefined
-    const hasLooked = process.vacantUntilMs !== process.unlinkedMs
-    return { machine: process.machine, isPortVacant: hasLooked && this.isInSight(process) }
+    const { machine, occupant, steadyMs = 0, unlinkedMs: atMs = 0 } = process
+    return { machine, atMs, steadyMs, occupant, isPortInSight: this.isInSight(process) }
+  }
+
+  /** Brings `witnessedEnd` up to date, since the server may have come back with its disk after the last knock. */
+  async lookAgain(server: string): Promise<void> {
+    const process = this.latest.get(server)
+    if (process && this.isInSight(process))
+      this.noteVacancy(process, await this.knock(process.directAddress!))
   }
 
   private wasHeardLater({ unlinkedMs = 0 }: PeerProcess, silentMs: number): boolean {
@@ -256,6 +272,7 @@ export class PeerProcesses {
   }
 
   private noteVacancy(process: PeerProcess, found: Channel | Error): void {
+    process.occupant = found instanceof Error ? undefined : found.remotePublicKey
     if (!this.isInSight(process) || (found instanceof Error && !isRefusal(found))) return
     const isBack = !(found instanceof Error) && sameBytes(found.remotePublicKey, process.publicKey)
     process.vacantUntilMs = isBack ? undefined : this.ports.clock.monotonicMs()

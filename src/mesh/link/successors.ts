@@ -1,11 +1,14 @@
 /** What the hellos of lasting servers say about where they run, and the empty servers that ask for a member's name. */
 import type { Clock } from '../../base/ports/environment.js'
+import { sameBytes } from '../../base/util/same-bytes.js'
 import { RECONNECT_MAX_MS } from './link-manager-options.js'
 
 /** Begins the feature by which a lasting server names its machine. */
 const MACHINE_FEATURE = 'machine:'
 /** In a hello, it says that the platform ends a server's process before it starts another one of that name. */
 const ONLY_PROCESS_FEATURE = 'only-process'
+/** In a hello, it says that the data directory still has the journal from before a retirement. */
+export const WAS_RETIRED_FEATURE = 'was-retired'
 /** A refused server keeps dialling, so one that has not been seen for this long has gone. */
 const SIGHTING_LASTS_MS = 3 * RECONNECT_MAX_MS
 
@@ -28,17 +31,29 @@ export function whereaboutsIn(features: Iterable<string>): Whereabouts {
   }
 }
 
-/** A *successor* is a server that has never loaded its mesh, and is refused because a member with another key has its name. */
+/** A server that has never loaded its mesh, and is refused because a member with another key has its name. */
+export interface Successor extends Whereabouts {
+  readonly publicKey: Uint8Array
+  readonly wasRetired: boolean
+  /** The monotonic times at which it was first and last refused. */
+  readonly firstSeenMs: number
+  readonly lastSeenMs: number
+}
+
 export class Successors {
   /** There is at most one entry for each member, and it lapses after `SIGHTING_LASTS_MS`. */
-  private readonly sightings = new Map<string, Whereabouts & { readonly atMs: number }>()
+  private readonly sightings = new Map<string, Successor>()
   /** Called at each sighting. */
   onSeen: () => void = () => undefined
 
   constructor(private readonly clock: Clock) {}
 
-  seen(server: string, features: readonly string[]): void {
-    this.sightings.set(server, { ...whereaboutsIn(features), atMs: this.clock.monotonicMs() })
+  seen(server: string, features: readonly string[], publicKey: Uint8Array): void {
+    const lastSeenMs = this.clock.monotonicMs()
+    const before = this.waiting().get(server)
+    const firstSeenMs = before && sameBytes(before.publicKey, publicKey) ? before.firstSeenMs : lastSeenMs
+    const wasRetired = features.includes(WAS_RETIRED_FEATURE)
+    this.sightings.set(server, { ...whereaboutsIn(features), publicKey, wasRetired, firstSeenMs, lastSeenMs })
     this.onSeen()
   }
 
@@ -47,9 +62,10 @@ export class Successors {
     this.sightings.delete(server)
   }
 
-  waiting(): ReadonlyMap<string, Whereabouts> {
+  waiting(): ReadonlyMap<string, Successor> {
     const sinceMs = this.clock.monotonicMs() - SIGHTING_LASTS_MS
-    for (const [server, { atMs }] of this.sightings) if (atMs < sinceMs) this.sightings.delete(server)
+    for (const [server, { lastSeenMs }] of this.sightings)
+      if (lastSeenMs < sinceMs) this.sightings.delete(server)
     return this.sightings
   }
 }

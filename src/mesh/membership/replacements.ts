@@ -19,8 +19,10 @@ export interface ReplacementsOptions extends RetireParts {
   /** The time since a server's last heartbeat, also one that others have relayed. */
   readonly silentMs: (server: string) => number | undefined
   readonly canWrite: () => boolean
-  /** Whether a host of a world has loaded it. */
-  readonly hasLoaded: (host: string, world: string) => boolean
+  /** Whether this server is lasting, and has loaded the world. */
+  readonly keepsWorld: (world: string) => boolean
+  /** See `ReplacementFacts`. */
+  readonly leastSteadyMs: number
 }
 
 const LOOK_EVERY_MS = 1_000
@@ -73,12 +75,14 @@ export class Replacements {
   }
 
   private async replace(server: string): Promise<void> {
-    const { logger } = this.options
+    const { logger, processes } = this.options
     const requireEvidence = () => {
       const obstacle = this.obstacleTo(server)
       if (obstacle !== undefined) throw new RetirementRefusedError(server, 'alive', obstacle)
     }
     try {
+      await processes.lookAgain(server)
+      requireEvidence()
       await retire(this.options, [server], { timeoutMs: RETIRE_TIMEOUT_MS }, requireEvidence)
       logger.warn(
         { server },
@@ -100,7 +104,7 @@ export class Replacements {
   }
 
   private factsOf(server: string): ReplacementFacts | undefined {
-    const { directory, processes, silentMs, successors, view } = this.options
+    const { directory, keepsWorld, leastSteadyMs, processes, silentMs, successors, view } = this.options
     const successor = successors.waiting().get(server)
     const record = directory.members().get(server)
     if (!successor || !record) return undefined
@@ -109,7 +113,8 @@ export class Replacements {
       isHeard: view.isHeard(server),
       end: processes.witnessedEnd(server, record.publicKey, silentMs(server) ?? 0),
       otherMissing: this.missingBesides(server),
-      soleWorlds: record.worlds.filter((world) => !this.hasHostBesides(server, world)),
+      leastSteadyMs,
+      foreignWorlds: record.worlds.filter((world) => !keepsWorld(world)),
       olderMembers: view.membersBefore(FIRST_REPLACING_RELEASE),
     }
   }
@@ -122,10 +127,5 @@ export class Replacements {
       .filter((server) => view.isLasting(server) && !view.isHeard(server) && !view.standingReportOf(server))
     const fenced = retirements.status().flatMap(({ phase, serverId }) => (phase === 'fenced' ? serverId : []))
     return [...new Set([...this.succeeded(), ...unaccounted, ...fenced])].filter((server) => server !== lost)
-  }
-
-  private hasHostBesides(lost: string, world: string): boolean {
-    const { hasLoaded, view } = this.options
-    return view.hostsOf(world).some((host) => host !== lost && view.isLasting(host) && hasLoaded(host, world))
   }
 }

@@ -2,6 +2,7 @@ import type { BackendDriver } from '../../backends/driver/backend-driver.js'
 import { STORE_KEY } from '../../backends/driver/core/epoch-record.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { type ReplicaId, serverOfReplica } from '../../base/model/identity.js'
+import { unsteadyAfterMs } from '../../base/model/timings.js'
 import { committedState } from '../../consensus/group/committed-state.js'
 import { EndedGroups } from '../../consensus/group/ended-groups.js'
 import { GroupGuard } from '../../consensus/group/group-guard.js'
@@ -73,7 +74,7 @@ export interface StructureOptions extends NodeParts {
   /** Called when the set of members has changed. */
   readonly membersChanged: () => void
   /** See `ReplacementsOptions`. */
-  readonly hasLoaded: (host: string, world: string) => boolean
+  readonly keepsWorld: (world: string) => boolean
   /** See `RetirementsOptions`. */
   readonly onTaken: (entry: Retirement) => void
 }
@@ -249,7 +250,8 @@ export function createStructure(options: StructureOptions): Structure {
     successors: links.successors,
     silentMs: (server) => gossip.membership.detail(server, environment.clock.monotonicMs())?.silentMs,
     canWrite: () => options.canWrite() && !options.isOnFirstLoad(),
-    hasLoaded: options.hasLoaded,
+    keepsWorld: options.keepsWorld,
+    leastSteadyMs: config.rejoinGraceMs + unsteadyAfterMs(config),
   })
   // A game can read the journal's copy at once, so the feeds must report every change from that copy on.
   for (const feed of [registry.feed, registry.containerFeed]) {

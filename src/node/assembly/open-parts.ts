@@ -22,6 +22,8 @@ export interface OpenParts {
   readonly losses: LossReports
   /** The last run ended in the middle of `leave`. */
   readonly isLeaving: boolean
+  /** The data directory was retired at some time. */
+  readonly wasRetired: boolean
   /** Set if the data directory has yet to learn the name of its mesh. */
   readonly unnamed: UnnamedDirectory | undefined
 }
@@ -38,7 +40,7 @@ export async function openParts(config: NodeConfig, environment: Environment): P
   const secrets = config.secret
     ? { first: config.secret, rotated: [] }
     : await readSecrets(disk, config.secretFile!)
-  const durableState = await openState(config, environment)
+  const { durableState, wasRetired } = await openState(config, environment)
   try {
     const { keyPair, isNew } = await loadServerKey(environment, keyFile)
     if (isNew && durableState.incarnation.starts > 1)
@@ -56,7 +58,17 @@ export async function openParts(config: NodeConfig, environment: Environment): P
       : undefined
     const losses = await LossReports.open(config, environment)
     const swarm = await openSwarm(config, environment)
-    return { secret: secrets.first, ring, durableState, keyPair, swarm, isLeaving, unnamed, losses }
+    return {
+      secret: secrets.first,
+      ring,
+      durableState,
+      keyPair,
+      swarm,
+      isLeaving,
+      unnamed,
+      losses,
+      wasRetired,
+    }
   } catch (error) {
     await durableState.close()
     throw error

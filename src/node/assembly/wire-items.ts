@@ -2,7 +2,9 @@
 
 import { MeshAuditor } from '../../audit/mesh-auditor.js'
 import type { RenamedIds } from '../../base/model/items/item-names.js'
+import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Partition } from '../../state/partition/partition.js'
+import { isLasting } from '../config/config.js'
 import { answerDoctor } from '../health/mesh-health.js'
 import type { NodeCore } from '../node-core.js'
 import { cutLedger } from '../rollback/cut-ledger.js'
@@ -60,7 +62,10 @@ export function buildStructure(core: NodeCore, parts: NodeParts): Structure {
     withdrawals: core.settlements,
     changed: (partition, entry) => core.changes.changedHere(partition, entry),
     membersChanged: () => core.changes.membersChanged(),
-    hasLoaded: (host, world) => core.worldLoads.isLoadedAt(host, world),
+    keepsWorld: (world) =>
+      isLasting(core.config) &&
+      core.worlds.list().includes(world) &&
+      core.hasCopyOf(core.partition(partitionOfWorld(world))!),
     onTaken: (entry) => {
       core.returned.taken(entry)
       core.inheritedWorlds.look()

@@ -27,13 +27,16 @@ export interface ReturnedServerOptions extends Pick<FormerJournalsParts, 'read' 
  * whatever its clock says.
  * @throws DirectoryInUseError, JournalDamagedError, DiskError
  */
-export async function openState(config: NodeConfig, environment: Environment): Promise<DurableState> {
+export async function openState(
+  config: NodeConfig,
+  environment: Environment,
+): Promise<{ durableState: DurableState; wasRetired: boolean }> {
   const { dataDir } = config
   const former = dataDir === undefined ? undefined : await setRetiredAside(environment.disk, dataDir)
   const durableState = await DurableState.open(config, environment)
   if (former !== undefined && former >= durableState.incarnation.replica)
     await durableState.takeNewIncarnation([], former)
-  return durableState
+  return { durableState, wasRetired: former !== undefined }
 }
 
 const RETIRED = 'this server was retired while it was away: start it again, and it begins as a new one'

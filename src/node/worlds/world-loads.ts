@@ -61,11 +61,6 @@ export class WorldLoads {
     return this.lacking().some((partition) => this.runningSources(partition).length > 0)
   }
 
-  /** Whether a host of the world has loaded it, as far as is known here. */
-  isLoadedAt(host: string, world: string): boolean {
-    return this.core.view.admissionOf(host) !== 'loading' && !this.isMarked(host, world)
-  }
-
   added(partition: Partition): void {
     this.awaited.set(partition, new Map())
   }
@@ -164,7 +159,7 @@ export class WorldLoads {
   }
 
   private isLoadingAt(server: string, { name }: Partition): boolean {
-    return !this.isLoadedAt(server, worldOfPartition(name)!)
+    return this.core.view.admissionOf(server) === 'loading' || this.isMarked(server, worldOfPartition(name)!)
   }
 
   private isMarked(server: string, world: string): boolean {

@@ -55,6 +55,7 @@ t.test('each server in turn returns empty, and replaces its former self', async 
     else mesh.crash(name)
     await startEmpty(name)
     await untilReplaced(name)
+    await mesh.pass(2_000)
     await until(() => nodes[name]!.raft.view()?.peers.filter(({ voter }) => voter).length, { is: 3, mesh })
   }
   t.equal(await take('c'), 48)
@@ -126,7 +127,65 @@ t.test('the only host of a world is left to the operator', async (t) => {
   await mesh.pass(1_000)
   mesh.crash('c')
   await startEmpty('c')
-  t.match(await adviceOn('c'), 'no other running server hosts nether')
+  t.match(await adviceOn('c'), 'this server does not host nether')
+})
+
+t.test('a host that was off has not heard the last writes in a world', async (t) => {
+  const { adviceOn, mesh, nodes, start, startEmpty } = await servers(t)
+  for (const name of 'bc') await mesh.passUntil(nodes[name]!.worlds.add('nether'))
+  await mesh.passUntil(nodes.b!.stop())
+  await mesh.passUntil(nodes.c!.storage('vault', { world: 'nether' }).deposit('diamond', 64).durable)
+  mesh.crash('c')
+  await startEmpty('c')
+  await start('b')
+  t.match(await adviceOn('c'), 'this server does not host nether')
+})
+
+t.test('a namesake that has gone does not cost the original its name', async (t) => {
+  const { mesh, nodes, start } = await servers(t)
+  const { replica } = nodes.c!.status()
+  for (const name of 'ab')
+    coreOf(nodes[name]!).links.successors.seen('c', ['machine:machine-2'], new Uint8Array(32))
+  await mesh.passUntil(nodes.c!.stop())
+  await mesh.pass(8_000)
+  await mesh.passUntil((await start('c')).ready)
+  t.equal(nodes.c!.status().replica, replica)
+})
+
+t.test('a server that is back on its disk is not retired for a successor of a moment', async (t) => {
+  const { mesh, nodes, start, startEmpty } = await servers(t)
+  mesh.crash('c')
+  await startEmpty('c')
+  await mesh.pass(1_500)
+  mesh.crash('c')
+  for (const other of 'ab') mesh.cut('c', other)
+  ;(await start('c')).storage('vault').deposit('gold', 100)
+  await mesh.pass(15_000)
+  mesh.heal()
+  await mesh.pass(20_000)
+  t.equal(nodes.a!.storage('vault').quantity('gold'), 100n)
+})
+
+t.test('the declaration does not cover a successor that comes late', async (t) => {
+  const { adviceOn, mesh, startEmpty } = await servers(t)
+  mesh.crash('c')
+  await mesh.pass(61_000)
+  await startEmpty('c', { onlyProcess: true })
+  t.match(await adviceOn('c'), 'has come so late')
+})
+
+t.test('a restored directory needs no answer, however often it starts without its peers', async (t) => {
+  const { mesh, nodes, start } = await servers(t)
+  for (const name of 'abc') mesh.crash(name)
+  const disk = mesh.diskOf('c')
+  Object.assign(disk, { place: { ...disk.place, node: '2' } })
+  await t.rejects(start('c'), { code: 'CONFIG_INVALID', message: /moved, copied or restored/ })
+  disk.restore(new Map([...disk.image(), ['/data/restored', new Uint8Array()]]))
+  await mesh.passUntil((await start('c')).stop())
+  await start('c')
+  for (const name of 'ab') await start(name)
+  await mesh.pass(15_000)
+  t.strictSame([nodes.c!.status().standing, disk.image().has('/data/restored')], ['ready', false])
 })
 
 t.test('nobody can retire the only voter, so doctor advises to release its name', async (t) => {
@@ -154,7 +213,7 @@ for (const keepsKey of [false, true])
   })
 
 t.test('a volume that returns after the retirement is refused, and keeps its journal', async (t) => {
-  const { mesh, nodes, start, startEmpty, take, untilReplaced } = await servers(t)
+  const { adviceOn, mesh, nodes, start, startEmpty, take, untilReplaced } = await servers(t)
   mesh.crash('c')
   const journal = [...mesh.diskOf('c').image()].filter(([path]) => path.startsWith('/data/journal-'))
   await startEmpty('c')
@@ -164,5 +223,11 @@ t.test('a volume that returns after the retirement is refused, and keeps its jou
   await t.rejects(mesh.passUntil(returned.ready), { code: 'SERVER_RETIRED' })
   const [path, bytes] = journal.at(-1)!
   t.ok(mesh.diskOf('c').image().get(path)!.length >= bytes.length)
+  await mesh.passUntil(returned.stop())
+  await start('c')
+  t.match(await adviceOn('c'), 'was retired before', 'it does not displace its replacement either')
+  mesh.crash('c')
+  await start('c', { dataDir: '/volume-1' })
+  await mesh.pass(10_000)
   t.equal(await take('a'), 48)
 })
