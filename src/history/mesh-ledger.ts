@@ -1,7 +1,13 @@
 import { inSlices, type Pacing } from '../base/util/slices.js'
 import { originIn, serverOfRun } from '../durable/ledger/core/spans.js'
 import type { LedgerFilter, LedgerGroup, LedgerSum } from '../durable/ledger/entry.js'
-import { isOfNamesake, type LedgerEntry, type StoredEntry, shownEntry } from '../durable/ledger/entry.js'
+import {
+  isOfLookalike,
+  isOfNamesake,
+  type LedgerEntry,
+  type StoredEntry,
+  shownEntry,
+} from '../durable/ledger/entry.js'
 import { decodeLine, linesIn } from '../durable/ledger/lines.js'
 import { LedgerSums } from '../durable/ledger/sums.js'
 import { copyOfCursor, type PageCursor, writeCursor } from './core/page-cursor.js'
@@ -28,7 +34,7 @@ export interface MeshLedger {
 
 /** The result of `node.ledger.sums()`. */
 export interface MeshLedgerSums {
-  /** The largest net deposit comes first, and the largest net withdrawal last. */
+  /** The largest net deposit comes first, and the largest net withdrawal last, unless `order` reverses that. */
   readonly sums: readonly LedgerSum[]
   /** How many sums there are, including those beyond the limit. */
   readonly total: number
@@ -45,6 +51,8 @@ export interface ServerLedger extends LedgerSource {
   readonly details?: LedgerDetails | undefined
   /** Whether a keeper has answered from its copies of other ledgers. */
   readonly isOfCopies?: true
+  /** Whether another keeper's answer supplies that entry. It stays in this one, so that a cursor moves past it. */
+  readonly isRepeat?: (entry: StoredEntry) => boolean
 }
 
 export function readReply(
@@ -82,16 +90,16 @@ export function mergeLedgers(
   readonly origins: ReadonlyMap<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place' | 'unsure'>>
 } {
   const piles = ledgers.map((ledger) => ({ ...ledger, left: ledger.entries.length }))
-  const topMs = ({ entries, left }: (typeof piles)[number]) =>
-    entries[left - 1]?.timeMs ?? Number.NEGATIVE_INFINITY
+  const topOf = ({ entries, left }: (typeof piles)[number]) => entries[left - 1]
   const origins = new Map<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place' | 'unsure'>>()
   while (origins.size < limit) {
-    const pile = piles.reduce((newest, each) => (topMs(each) >= topMs(newest) ? each : newest))
+    const pile = piles.reduce((newest, each) => (isOlder(topOf(each), topOf(newest)) ? newest : each))
     if (pile.left === 0) break
     const entry = pile.entries[--pile.left]!
     const origin = entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
     const serverId = origin ? serverOfRun(origin.run) : pile.serverId
-    origins.set({ ...shownEntry(entry), serverId }, { origin, place: entry.place, unsure: entry.unsure })
+    if (!pile.isRepeat?.(entry))
+      origins.set({ ...shownEntry(entry), serverId }, { origin, place: entry.place, unsure: entry.unsure })
     // That server's next line may be newer than all that are left here.
     if (pile.left === 0 && pile.details?.hasOlder) break
   }
@@ -112,6 +120,14 @@ export function mergeLedgers(
   }
 }
 
+/** Lines of one run that come from different keepers keep their written order. No entry at all is older than any. */
+function isOlder(entry: StoredEntry | undefined, other: StoredEntry | undefined): boolean {
+  if (!entry || !other) return other !== undefined
+  if (entry.origin && entry.origin.run === other.origin?.run)
+    return entry.origin.position < other.origin.position
+  return entry.timeMs < other.timeMs
+}
+
 /** Adds up the servers' sums. An item counts under its present key. */
 export async function mergeSums(
   pacing: Pacing,
@@ -125,7 +141,8 @@ export async function mergeSums(
     all.isTruncated = false
     all.gaps += ledger.details?.gaps ?? 0
     await inSlices(pacing, ledger.details?.sums ?? [], (sum) => {
-      if (!isOfNamesake(sum, asked)) all.add({ ...sum, item: presentKey(sum.item) })
+      if (!isOfNamesake(sum, asked) && !isOfLookalike(sum, asked))
+        all.add({ ...sum, item: presentKey(sum.item) })
     })
     servers.push(sourceOf(all.isTruncated ? { ...ledger, state: 'truncated' } : ledger))
   }

@@ -1,11 +1,14 @@
 import { AbortedError } from '../base/model/errors.js'
 import type { Limit } from '../base/util/deadline.js'
+import { grouped } from '../base/util/grouped.js'
 import { LINE_LAG_MS } from '../durable/ledger/core/reversals.js'
-import { originIn, type Positions, type RunRanges } from '../durable/ledger/core/spans.js'
+import { originIn } from '../durable/ledger/core/spans.js'
+import { askCopies } from './ask-copies.js'
 import { askLedger } from './ask-ledger.js'
+import type { CopyPart } from './core/copy-parts.js'
 import { AWAY, copyOfCursor, isFirstPage, type PageCursor } from './core/page-cursor.js'
 import type { LedgerSearch } from './core/search.js'
-import { type CopyPart, overlaps, type ServerHistory } from './core/server-history.js'
+import { overlaps, type ServerHistory } from './core/server-history.js'
 import { isAway, type LedgerShortfall, type LedgerSource, shortfallsOf } from './core/shortfalls.js'
 import type { HistoryParts } from './history-parts.js'
 import type { ServerLedger } from './mesh-ledger.js'
@@ -13,7 +16,7 @@ import { type Survey, surveyOf } from './survey.js'
 
 const UNREAD = Number.MAX_SAFE_INTEGER
 
-/** The answers to one search, in which no line occurs twice. */
+/** The answers to one search, in which no line occurs twice unless its answer marks it as a repeat. */
 export interface AllLedgers {
   readonly ledgers: readonly ServerLedger[]
   /** The given cursor, with the choices to which later pages must keep. */
@@ -59,15 +62,13 @@ export async function searchAll(
     each.parts.filter(({ span }) => overlaps(span, range)),
   )
   const copies = await Promise.all(
-    [...new Set(parts.map(({ keeper }) => keeper))].map(async (keeper): Promise<ServerLedger> => {
-      const ranges = rangesOf(parts.filter((part) => part.keeper === keeper))
-      const asked = { ...search, ranges, before: cursor.inCopies.get(keeper) }
-      return { ...(await askLedger(core, keeper, asked, limit)), isOfCopies: true }
-    }),
+    [...grouped(parts, ({ keeper }) => keeper)].map(([keeper, ofKeeper]) =>
+      askCopies(core, keeper, ofKeeper, { ...search, before: cursor.inCopies.get(keeper) }, limit),
+    ),
   )
   if (limit.signal?.aborted) throw new AbortedError('the search of the ledgers was aborted')
   return {
-    ledgers: [...answers, ...copies],
+    ledgers: [...answers, ...copies.flat()],
     cursor,
     describe(all) {
       const servers = describe(
@@ -87,7 +88,7 @@ function noteSource(
   { details, serverId, state }: ServerLedger,
   history: ServerHistory | undefined,
 ): void {
-  const keeper = history?.parts.at(-1)?.keeper
+  const keeper = history?.firstKeeper
   if (isAway({ state }) && keeper !== undefined && !cursor.inLedger.has(serverId)) {
     cursor.inLedger.set(serverId, AWAY)
     cursor.preferredKeeper.set(serverId, keeper)
@@ -115,13 +116,6 @@ function withoutLedger(history: ServerHistory, beganMs: number, isExhausted: boo
     parts: history.parts.filter((part) => !isOfLedger(part)),
     missing: [...unread.map(({ span: { sinceMs, untilMs } }) => ({ sinceMs, untilMs })), ...history.missing],
   }
-}
-
-export function rangesOf(parts: readonly CopyPart[]): RunRanges {
-  const ranges = new Map<string, Positions[]>()
-  for (const { positions, span } of parts)
-    ranges.set(span.run.id, [...(ranges.get(span.run.id) ?? []), positions])
-  return ranges
 }
 
 async function askMember(
@@ -168,7 +162,9 @@ function describe(
     )
     const missing = [...history.missing.filter((period) => overlaps(period, search)), ...unread]
     if (read.length === 0 && missing.length === 0) continue
-    const lacksWorlds = [...new Set(read.flatMap(({ span }) => span.lacksWorlds))].sort()
+    const lacksWorlds = [...new Set(read.flatMap((part) => part.lacksWorlds))]
+      .filter((world) => (search.world ?? world) === world)
+      .sort()
     servers.set(serverId, {
       ...(servers.get(serverId) ?? { serverId, state: 'gone' }),
       ...(read.length > 0 && { copiedBy: [...new Set(read.map(({ keeper }) => keeper))].sort() }),

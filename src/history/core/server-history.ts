@@ -7,6 +7,7 @@ import { grouped } from '../../base/util/grouped.js'
 import type { CopiedSpan, OwnRun, Positions, Run } from '../../durable/ledger/core/spans.js'
 import type { UnsureMoves } from '../../durable/ledger/core/unsure.js'
 import type { StoppedMember } from '../../mesh/membership/core/stopped-member.js'
+import { type CopyPart, type HeldSpan, partsFor } from './copy-parts.js'
 
 /** A stretch of wall time. */
 export interface LedgerPeriod {
@@ -20,13 +21,6 @@ export interface LedgerPeriod {
 export interface Departure {
   readonly replica: ReplicaId
   readonly atMs: number
-}
-
-/** Lines to be read from a keeper. */
-export interface CopyPart {
-  readonly keeper: string
-  readonly span: CopiedSpan
-  readonly positions: Positions
 }
 
 export interface HistoryFacts {
@@ -46,6 +40,8 @@ export interface HistoryFacts {
 export interface ServerHistory {
   /** What the own ledger lacks, oldest first. */
   readonly parts: readonly CopyPart[]
+  /** The keeper whose copy has come first for the newest lines. As `preferred`, it leads to the same parts again. */
+  readonly firstKeeper?: string | undefined
   readonly missing: readonly LedgerPeriod[]
   /** The moves in the copies whose undos may be among the lines that no source has. */
   readonly unsure: readonly UnsureMoves[]
@@ -64,7 +60,7 @@ interface KnownRun {
 export function historyOf(facts: HistoryFacts): ServerHistory {
   const runs = knownRuns(facts)
   const spans = [...facts.copies.values()].flat()
-  return { parts: partsOf(facts), missing: missingOf(facts, runs), unsure: unsureOf(facts, runs), spans }
+  return { ...sourcesOf(facts), missing: missingOf(facts, runs), unsure: unsureOf(facts, runs), spans }
 }
 
 export function overlaps(
@@ -75,7 +71,11 @@ export function overlaps(
   return end >= (range.sinceMs ?? 0) && sinceMs < (range.untilMs ?? Number.POSITIVE_INFINITY)
 }
 
-function partsOf({ copies, own = [], preferred }: HistoryFacts): CopyPart[] {
+function sourcesOf({
+  copies,
+  own = [],
+  preferred,
+}: HistoryFacts): Pick<ServerHistory, 'firstKeeper' | 'parts'> {
   const taken = new Map<string, Positions[]>(
     own.map(({ id, isCurrent, upTo }) => [id, [[0, isCurrent ? Number.POSITIVE_INFINITY : upTo]]]),
   )
@@ -90,18 +90,27 @@ function partsOf({ copies, own = [], preferred }: HistoryFacts): CopyPart[] {
       })),
     )
     .sort((left, right) => right.reachMs - left.reachMs || left.keeper.localeCompare(right.keeper))
-  const parts: CopyPart[] = []
+  const stretches: { readonly held: HeldSpan; readonly positions: Positions }[] = []
   for (const { keeper, spans } of keepers) {
     for (const span of spans) {
       const others = taken.get(span.run.id) ?? []
       const free = others.reduce(without, span.after < span.upTo ? [[span.after, span.upTo] as const] : [])
       taken.set(span.run.id, [...others, ...free])
-      for (const positions of free) parts.push({ keeper, span, positions })
+      for (const positions of free) stretches.push({ held: { keeper, span }, positions })
     }
   }
-  return parts.sort(
-    (left, right) => compareRuns(left.span.run, right.span.run) || left.positions[0] - right.positions[0],
+  stretches.sort(
+    (left, right) =>
+      compareRuns(left.held.span.run, right.held.span.run) || left.positions[0] - right.positions[0],
   )
+  // This order does not depend on how far the copies reach, which may change between two pages.
+  const all = [...copies]
+    .sort(([left], [right]) => left.localeCompare(right))
+    .flatMap(([keeper, spans]) => spans.map((span) => ({ keeper, span })))
+  return {
+    parts: stretches.flatMap(({ held, positions }) => partsFor(held, positions, all)),
+    firstKeeper: stretches.at(-1)?.held.keeper,
+  }
 }
 
 function without(ranges: readonly Positions[], [from, to]: Positions): readonly Positions[] {

@@ -28,7 +28,7 @@ export interface LedgerSource {
   readonly missing?: readonly LedgerPeriod[]
   /** Set if those copies lack the lines of its machines, which are never copied. */
   readonly lacksMachines?: boolean
-  /** The worlds whose lines those copies lack, because the keeper does not host them. */
+  /** The worlds whose lines those copies lack, because no keeper that has answered hosts them. */
   readonly lacksWorlds?: readonly string[]
   /**
    * Set if the search reaches back further than its ledger: the time before which it has removed its lines. In a search by scope,
@@ -46,7 +46,7 @@ export interface LedgerShortfall {
    * - 'no-ledger', 'truncated': as in `LedgerSource.state`.
    * - 'removed': the server has removed these lines for their age.
    * - 'lost': the lines of a server that is gone, or whose directory was replaced, may have reached no keeper.
-   * - 'machines', 'worlds': a keeper's copy lacks the lines of machines, or of worlds that the keeper does not host.
+   * - 'machines', 'worlds': the copies lack the lines of machines, or of worlds that none of their keepers hosts.
    */
   readonly cause: 'away' | 'no-ledger' | 'truncated' | 'removed' | 'lost' | 'machines' | 'worlds'
   /** The time of which lines may be missing, by that server's clock. Undefined if that may be any time. */
@@ -84,7 +84,7 @@ export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
   if (lacksWorlds)
     add(
       'worlds',
-      `had lines in worlds that its keeper does not host, which are missing: ${lacksWorlds.join(', ')}`,
+      `had lines in worlds that none of its keepers hosts, which are missing: ${lacksWorlds.join(', ')}`,
     )
   return shortfalls
 }

@@ -16,11 +16,11 @@ import { mayBeMachine } from '../../durable/ledger/machines.js'
 import { POSITIONS_A_FILE } from '../../durable/ledger/segments.js'
 import { askLedger } from '../../history/ask-ledger.js'
 import { measureOffsetMs, offsetOfCopyMs } from '../../history/clock-offsets.js'
+import { type CopyPart, isSuppliedElsewhere, rangesOf } from '../../history/core/copy-parts.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
-import { type CopyPart, overlaps, type ServerHistory } from '../../history/core/server-history.js'
+import { overlaps, type ServerHistory } from '../../history/core/server-history.js'
 import { whyUnanswered } from '../../history/core/shortfalls.js'
 import type { ServerLedger } from '../../history/mesh-ledger.js'
-import { rangesOf } from '../../history/search-all.js'
 import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import { THRESHOLDS } from '../health/checks.js'
@@ -90,7 +90,8 @@ export class LedgerReading {
     if (range) await this.walk(neighbours, ledger.addNeighbour)
     if (
       copies.some(
-        ({ span }) => span.lacksWorlds.length > 0 || (span.lacksMachines && mayBeMachine(selection.by)),
+        ({ lacksWorlds, span }) =>
+          lacksWorlds.length > 0 || (span.lacksMachines && mayBeMachine(selection.by)),
       )
     )
       this.doubt('uncopied')
@@ -172,7 +173,8 @@ export class LedgerReading {
       const { keeper } = parts[0]!
       const ask = (before: number | undefined) =>
         askKeeper(keeper, { ...search, before, ranges: rangesOf(parts) })
-      if (!(await this.walkPages(ask, visit, keeper))) return false
+      const visitOwnShare: Visit = (line) => isSuppliedElsewhere(parts, line) || visit(line)
+      if (!(await this.walkPages(ask, visitOwnShare, keeper))) return false
     }
     return this.hasLedger || copies.length > 0
   }

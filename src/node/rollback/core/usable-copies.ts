@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../../../base/model/identity.js'
 import type { OwnRun } from '../../../durable/ledger/core/spans.js'
-import { type CopyPart, overlaps, type ServerHistory } from '../../../history/core/server-history.js'
+import type { CopyPart } from '../../../history/core/copy-parts.js'
+import { overlaps, type ServerHistory } from '../../../history/core/server-history.js'
 import type { StoppedMember } from '../../../mesh/membership/core/stopped-member.js'
 
 export interface CopyFacts {
@@ -30,10 +31,10 @@ export function isExcused(
   if (mayBeMachine && ofMember.some(({ lacksMachines }) => lacksMachines)) return false
   // An earlier replica may have lost its last lines in a restore, and only the member can tell which.
   return history.parts.every(
-    ({ span }) =>
+    ({ lacksWorlds, span }) =>
       !ofMember.includes(span) ||
       !overlaps(span, { sinceMs }) ||
-      (span.run.replica === report.replica && span.lacksWorlds.length === 0),
+      (span.run.replica === report.replica && lacksWorlds.length === 0),
   )
 }
 
@@ -58,7 +59,9 @@ export function usableCopies(
   }
   // The undo of a line that is here may be among those that are not.
   const lacksLater = history.missing.some((period) => overlaps(period, { sinceMs }))
-  if (lacksLater && isKeeperAway && parts.length > 0) doubts.add('copy-away')
+  // A later plan would take these positions for done, and so miss a world that only the absent keeper has.
+  const lacksWorld = parts.some(({ lacksWorlds }) => lacksWorlds.length > 0)
+  if ((lacksLater || lacksWorld) && isKeeperAway && parts.length > 0) doubts.add('copy-away')
   const isLater = doubts.has('retiring') || doubts.has('copy-away')
   if (!isLater && history.missing.some((period) => overlaps(period, range))) doubts.add('departed')
   return { parts: doubts.has('copy-away') ? [] : parts, doubts: [...doubts] }
