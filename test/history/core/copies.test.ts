@@ -95,3 +95,19 @@ t.test(
     t.same(history({ b }, { departure }).missing, [{ sinceMs: 1_050, untilMs: 5_000 }])
   },
 )
+
+t.test('each world of a stretch has one keeper, and only what all of them lack is named', async (t) => {
+  const lacking = (upTo: number, ...lacksWorlds: string[]) => [{ ...span(FIRST, 0, upTo), lacksWorlds }]
+  const partsOf = (copies: Record<string, CopiedSpan[]>) =>
+    historyOf({ own: undefined, departure: undefined, copies: new Map(Object.entries(copies)) }).parts.map(
+      ({ span: _, ...part }) => part,
+    )
+  t.strictSame(partsOf({ a: lacking(9, 'nether'), b: lacking(7) }), [
+    { keeper: 'b', positions: [0, 7], lacksWorlds: [] },
+    { keeper: 'a', positions: [7, 9], lacksWorlds: ['nether'] },
+  ])
+  t.strictSame(partsOf({ a: lacking(9, 'nether', 'sky'), b: lacking(9, 'end', 'sky') }), [
+    { keeper: 'b', positions: [0, 9], share: { only: ['nether'] }, lacksWorlds: [] },
+    { keeper: 'a', positions: [0, 9], share: { except: ['nether'] }, lacksWorlds: ['sky'] },
+  ])
+})
