@@ -225,6 +225,8 @@ const HISTORIES = [
   'node/consensus/two-groups',
   'node/events/events',
   'node/history/audit',
+  'node/history/copied-worlds',
+  'node/history/exact-names',
   'node/history/ledger-copies',
   'node/history/ledger-search',
   'node/history/rollback',

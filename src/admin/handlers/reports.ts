@@ -143,15 +143,19 @@ export function reportHandlers(
 interface AskedFilter {
   readonly since_ms?: number
   readonly until_ms?: number
+  readonly exact_by?: boolean
+  readonly exact_item?: boolean
 }
 
 /** Gives the filter of a route the names that the library uses. */
 export function ledgerOptionsOf<Query extends AskedFilter>(query: Query) {
-  const { since_ms: sinceMs, until_ms: untilMs, ...rest } = query
+  const { since_ms: sinceMs, until_ms: untilMs, exact_by: exactBy, exact_item: exactItem, ...rest } = query
   return {
     ...rest,
     ...(sinceMs !== undefined && { sinceMs }),
     ...(untilMs !== undefined && { untilMs }),
+    ...(exactBy && { exactBy }),
+    ...(exactItem && { exactItem }),
   }
 }
 

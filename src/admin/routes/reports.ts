@@ -235,6 +235,9 @@ const shortfalls = v.array(
   v.object({ server_id: v.string(), cause: v.string(), period: v.nullish(period), message: v.string() }),
 )
 
+/** Which end of the sums comes first: the largest net deposit, or the largest net withdrawal. */
+export const SUM_ORDERS = ['deposits', 'withdrawals'] as const
+
 const ledgerFilter = {
   item: optionalText,
   pattern: optionalText,
@@ -245,6 +248,9 @@ const ledgerFilter = {
   since_ms: optionalNumber,
   until_ms: optionalNumber,
   loose: flag,
+  /** With `loose`, these take `by` and `item` letter for letter, and the item without its variants. */
+  exact_by: flag,
+  exact_item: flag,
   limit: optionalNumber,
 }
 
@@ -391,7 +397,13 @@ export const reportRoutes = {
   ledger_sums: call(
     'GET /v1/ledger/sums',
     'Add up the ledgers of all servers for each item; group_by adds `by` or `player`, `storage`, or a list like `by,storage`',
-    { ...ledgerFilter, group_by: optionalText, offset: optionalNumber, timeout_ms: timeoutMs },
+    {
+      ...ledgerFilter,
+      group_by: optionalText,
+      order: v.exactOptional(v.picklist(SUM_ORDERS)),
+      offset: optionalNumber,
+      timeout_ms: timeoutMs,
+    },
     v.object({
       sums: v.array(
         v.object({

@@ -16,17 +16,17 @@ export interface Depositor {
   readonly net: bigint
 }
 
-/** Finds the actors with the largest net deposits of each of these item ids, in the ledgers of all servers. */
+/** Finds the players, or else the actors, with the largest net deposits of each of these item ids, in the ledgers of all servers. */
 export async function findDepositors(
   { environment, node }: ServedNode,
   ids: readonly string[],
   range: { readonly sinceMs: number; readonly timeoutMs: number },
 ): Promise<{ byItem: Map<string, Depositor[]>; notes: Note[] }> {
-  // A filter spares the servers most of their lines, but would miss those under a former name.
+  // A filter spares the servers most of their lines, but one of 1.0.0 would miss those under a former name.
   const only =
     ids.length === 1 && adminAccess(node).itemNames.former(ids[0]!).length === 0 ? ids[0] : undefined
   const filter = only === undefined ? {} : { item: only, loose: true }
-  const ledgers = await node.ledger.sums({ ...range, ...filter, groupBy: ['by'], limit: SUMS_ASKED })
+  const ledgers = await node.ledger.sums({ ...range, ...filter, groupBy: ['player'], limit: SUMS_ASKED })
   const nets = new Map(ids.map((id) => [id, new Map<string | undefined, bigint>()]))
   const rollbacks = new Set<string>()
   await inSlices(environment, ledgers.sums, ({ by, item, net }) => {

@@ -1,3 +1,4 @@
+import { countText } from '../../base/util/count-text.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import type { LedgerShortfall } from '../../history/core/shortfalls.js'
@@ -45,7 +46,7 @@ export function notesOnTotals(
       } no more than that.`,
     'too-many-items':
       supply.uncounted > 0 &&
-      `Only ${MAX_SUPPLY_ITEMS} ids are counted. ${supply.uncounted} items have other ids, whose totals and changes are wrong.`,
+      `Only ${countText(MAX_SUPPLY_ITEMS)} ids are counted. ${countText(supply.uncounted)} items have other ids, whose totals and changes are wrong.`,
   })
 }
 
@@ -69,9 +70,11 @@ export function notesOnLedgers({ gaps, shortfalls, sums, total }: MeshLedgerSums
       'removed',
     ),
     'ledger-gaps':
-      gaps > 0 && `The deposits lack the lines in gaps of the ledgers, of which there are ${gaps}.`,
+      gaps > 0 &&
+      `The deposits lack the lines in gaps of the ledgers, of which there are ${countText(gaps)}.`,
     'ledger-sums-cut':
-      total > sums.length && `The deposits are taken from the ${sums.length} largest of ${total} sums.`,
+      total > sums.length &&
+      `The deposits are taken from the ${countText(sums.length)} largest of ${countText(total)} sums.`,
   })
 }
 

@@ -101,29 +101,34 @@ const SPANS_WANTED: field.Field<LedgerSearch['withSpans']> = {
   read: (element) => SPANS_ASKED[expectUint(element, 'inquiry.spans')],
 }
 
-const SEARCH = record<Omit<LedgerSearch, 'matchesItem'> & { isByPlayer: boolean }>('inquiry', {
-  item: NAME,
-  storage: NAME,
-  by: NAME,
-  sinceMs: field.defaulted(timeBound('inquiry.since'), 0),
-  loose: LOOSE,
-  limit: field.plain((element) => Math.max(1, expectUint(element, 'inquiry.limit', MAX_LINES_ASKED))),
-  untilMs: field.added(TIME, null),
-  withUndos: field.added(field.defaulted(field.boolean('inquiry.undos'), false), false),
-  before: field.added(field.nullable(field.uint('inquiry.number')), null),
-  groupBy: field.added(field.nullable(GROUP_LIST), null),
-  scope: field.added(NAME, null),
-  isByPlayer: field.FLAG,
-  withSpans: field.added(SPANS_WANTED, 0),
-  ranges: field.added(field.nullable(RUN_RANGES), null),
-  definitions: field.added(
-    field.nullable(field.list('inquiry.definitions', MAX_DEFINITIONS_ASKED, HASH)),
-    null,
-  ),
-  pattern: { ...field.added(NAME, null), omitsLastNull: true },
-  deals: field.TRAILING_FLAG,
-  world: { ...field.added(NAME, null), omitsLastNull: true, omitsUndefined: true },
-})
+const SEARCH = record<Omit<LedgerSearch, 'itemAliases' | 'matchesItem'> & { isByPlayer: boolean }>(
+  'inquiry',
+  {
+    item: NAME,
+    storage: NAME,
+    by: NAME,
+    sinceMs: field.defaulted(timeBound('inquiry.since'), 0),
+    loose: LOOSE,
+    limit: field.plain((element) => Math.max(1, expectUint(element, 'inquiry.limit', MAX_LINES_ASKED))),
+    untilMs: field.added(TIME, null),
+    withUndos: field.added(field.defaulted(field.boolean('inquiry.undos'), false), false),
+    before: field.added(field.nullable(field.uint('inquiry.number')), null),
+    groupBy: field.added(field.nullable(GROUP_LIST), null),
+    scope: field.added(NAME, null),
+    isByPlayer: field.FLAG,
+    withSpans: field.added(SPANS_WANTED, 0),
+    ranges: field.added(field.nullable(RUN_RANGES), null),
+    definitions: field.added(
+      field.nullable(field.list('inquiry.definitions', MAX_DEFINITIONS_ASKED, HASH)),
+      null,
+    ),
+    pattern: { ...field.added(NAME, null), omitsLastNull: true },
+    deals: field.TRAILING_FLAG,
+    world: { ...field.added(NAME, null), omitsLastNull: true, omitsUndefined: true },
+    exactBy: field.TRAILING_FLAG,
+    exactItem: field.TRAILING_FLAG,
+  },
+)
 /** The fields of a search from `scope` on are sent only if one of them is set. */
 const SCOPE_POSITION = 10
 

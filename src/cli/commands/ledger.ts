@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError as CommanderArgumentError, Option } from 'commander'
 import { NoNodeError } from '../../admin/errors.js'
+import { SUM_ORDERS } from '../../admin/routes/reports.js'
 import { toWire } from '../../admin/wire.js'
 import type { Disk } from '../../base/ports/environment.js'
 import { parseConfig, readConfigFile } from '../../data-directory/config-file.js'
@@ -31,6 +32,7 @@ interface LedgerCommandOptions extends TimedOptions, LedgerFilterOptions {
   readonly all?: boolean
   readonly before?: string
   readonly sum?: readonly string[]
+  readonly sort?: (typeof SUM_ORDERS)[number]
 }
 
 type Query = ReturnType<typeof ledgerFilterOf> & {
@@ -70,6 +72,11 @@ export function addLedger(
         .argParser(groupsOf)
         .conflicts(['follow', 'before']),
     )
+    .addOption(
+      new Option('--sort <order>', 'whether --sum begins with the largest net deposit or withdrawal').choices(
+        SUM_ORDERS,
+      ),
+    )
     .option(
       '--limit <n>',
       'show only this many of the newest lines, or of the sums',
@@ -92,7 +99,8 @@ With --all or --sum, whatever an answer leaves out is named on stderr,
 and the exit code is 75 if a server did not answer.`,
   )
   command.action(async (options: LedgerCommandOptions) => {
-    const { all, before, deals, limit, pattern, sum } = options
+    const { all, before, deals, limit, pattern, sort, sum } = options
+    if (sort && !sum) throw new UsageError('--sort needs --sum, whose rows it orders')
     const query = { ...ledgerFilterOf(context, options), pattern, limit, ...(deals && { deals }) }
     await withClient(context, options, (client) => requireOneStorage(client, query)).catch(
       (error: unknown) => {
@@ -100,7 +108,7 @@ and the exit code is 75 if a server did not answer.`,
         if (!(error instanceof NoNodeError)) throw error
       },
     )
-    if (sum) setExitCode(await showSums(context, options, query, sum))
+    if (sum) setExitCode(await showSums(context, options, { ...query, order: sort }, sum))
     else if (all || before !== undefined)
       setExitCode(await showAllLedgers(context, options, { ...query, before }))
     else if (options.follow) await followLedger(context, options, query)

@@ -57,7 +57,7 @@ export async function showAllLedgers(
 export async function showSums(
   context: CommandContext,
   options: TimedOptions,
-  query: Query,
+  query: Query & Pick<ClientInput<Routes['ledger_sums']>, 'order'>,
   groups: readonly string[],
 ): Promise<number> {
   const { stderr, stdout } = context
@@ -85,7 +85,9 @@ export async function showSums(
   }
   if (total === 0) hintAtNamesakes(stderr, query)
   if (sums.length < total)
-    stderr.write(`these are the ${sums.length} largest of ${total} net deposits: raise --limit\n`)
+    stderr.write(
+      `these are the ${sums.length} largest of ${total} net ${query.order ?? 'deposits'}: raise --limit\n`,
+    )
   if (gaps > 0)
     stderr.write(
       `the ledgers have ${gaps} gap${gaps === 1 ? '' : 's'} in this time, so lines may be missing\n`,

@@ -167,6 +167,8 @@ export interface LedgerSum {
 /** Selects ledger entries. Gaps match any item, storage or actor, because their contents are unknown. */
 export interface LedgerFilter {
   readonly item?: string | undefined
+  /** The other keys that `item` has or has had by a rename, which match as it does. `withItemTest` adds them. */
+  readonly itemAliases?: readonly string[] | undefined
   /** See `ItemSearch`. It takes effect through `matchesItem`, which `withItemTest` adds. */
   readonly pattern?: string | undefined
   readonly matchesItem?: (key: string, definition: string | undefined) => boolean
@@ -182,6 +184,10 @@ export interface LedgerFilter {
   readonly untilMs?: number | undefined
   /** See `LedgerOptions.loose`. */
   readonly loose?: boolean | undefined
+  /** See `LedgerOptions.exactBy`. */
+  readonly exactBy?: boolean | undefined
+  /** See `LedgerOptions.exactItem`. */
+  readonly exactItem?: boolean | undefined
   /** Whether `by` also finds the undos of that actor's operations. A loose search always does. */
   readonly withUndos?: boolean | undefined
   /** Whether the lines of deals match too. */
@@ -206,6 +212,26 @@ export function isOfNamesake(
   return filter.world !== undefined && (storage !== filter.storage || world !== filter.world)
 }
 
+/**
+ * Whether a sum is of another item or actor than the one that a loose filter means exactly. A server of 1.0.0 sends such sums.
+ * The sum of a player may hold the lines of any actor, so only a name that resembles the wanted one tells against it.
+ */
+export function isOfLookalike({ by, item }: Pick<LedgerSum, 'by' | 'item'>, filter: LedgerFilter): boolean {
+  if (filter.exactItem && !isExactItem(item, filter)) return true
+  if (!filter.exactBy || filter.by === undefined || by === undefined) return false
+  return by !== filter.by && folded(by) === folded(filter.by)
+}
+
+/** Whether a line has the item and the actor that a loose filter means exactly. */
+export function hasExactNames(line: SearchedLine, filter: LedgerFilter): boolean {
+  if (filter.exactItem && !isExactItem(line.item, filter)) return false
+  return !filter.exactBy || filter.by === undefined || actorsOf(line).includes(filter.by)
+}
+
+function isExactItem(key: string, { item, itemAliases }: LedgerFilter): boolean {
+  return item === undefined || key === item || itemAliases?.includes(key) === true
+}
+
 /** A gap belongs to every time range in which it may hide a line. */
 export function earliestMsOf(entry: SearchedLine | LedgerGap): number {
   return entry.type === 'gap' ? Math.min(entry.timeMs, entry.sinceMs ?? entry.timeMs) : entry.timeMs
@@ -217,7 +243,7 @@ export function latestMsOf({ moves, timeMs }: Pick<StoredEntry, 'moves' | 'timeM
 }
 
 export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: LedgerFilter): boolean {
-  const { item, storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
+  const { storage, by, scope, sinceMs, untilMs, loose, withUndos } = filter
   if (sinceMs !== undefined && latestMsOf(entry) < sinceMs) return false
   if (untilMs !== undefined && earliestMsOf(entry) >= untilMs) return false
   if (filter.ranges && entry.origin && !isWithin(entry.origin, filter.ranges)) return false
@@ -228,14 +254,28 @@ export function passes(entry: (SearchedLine | LedgerGap) & Stored, filter: Ledge
     return false
   if (filter.matchesItem?.(entry.item, entry.definition) === false) return false
   if (scope !== undefined && !entry.scopes?.includes(scope)) return false
-  if (loose)
-    return SEARCHED_FIELDS.every((field) => {
-      const wanted = filter[field]
-      return wanted === undefined || searchTerms(entry, field).includes(folded(wanted))
-    })
-  if (item !== undefined && entry.item !== item) return false
+  if (loose) return hasExactNames(entry, filter) && matchesLoosely(entry, filter)
+  if (!isExactItem(entry.item, filter)) return false
   if (storage !== undefined && entry.storage !== storage) return false
   return by === undefined || entry.by === by || (withUndos === true && entry.undoes?.by === by)
+}
+
+function matchesLoosely(line: SearchedLine, filter: LedgerFilter): boolean {
+  return SEARCHED_FIELDS.every((field) => {
+    if (filter[field] === undefined) return true
+    const terms = searchTerms(line, field)
+    return namesWanted(filter, field).some((name) => terms.includes(folded(name)))
+  })
+}
+
+/** The names of which a line must have one in that field. There is none if the filter leaves the field open. */
+export function namesWanted(
+  filter: LedgerFilter,
+  field: (typeof SEARCHED_FIELDS)[number] | 'scope',
+): string[] {
+  const name = filter[field]
+  if (name === undefined) return []
+  return field === 'item' ? [name, ...(filter.itemAliases ?? [])] : [name]
 }
 
 /** The text of a large item may survive only in the line of a deal. */
@@ -255,12 +295,14 @@ export function folded(name: string): string {
  * players among its scopes count as actors, because `by` may name one of a player's bags.
  */
 export function searchTerms(line: SearchedLine, field: (typeof SEARCHED_FIELDS)[number]): string[] {
-  const { by, item, scopes = [], storage, undoes } = line
+  const { item, storage } = line
   if (field === 'storage') return [folded(storage)]
   if (field === 'item') return termsOf(item, item.slice(0, endOfItemId(item)))
-  return [by, undoes?.by, ...scopes.filter(isPlayer)].flatMap((actor) =>
-    actor === undefined ? [] : actorTerms(actor),
-  )
+  return actorsOf(line).flatMap(actorTerms)
+}
+
+function actorsOf({ by, scopes = [], undoes }: SearchedLine): string[] {
+  return [by, undoes?.by, ...scopes.filter(isPlayer)].filter((actor) => actor !== undefined)
 }
 
 /** The player whose save holds the other side of a line, or else its actor. An undo counts for the operation that it reverses. */

@@ -13,7 +13,7 @@ export const MAX_LIMIT = 100_000
  * Which entries `node.ledger.entries()` gives. Gaps are always among them, since what they hide is unknown.
  */
 export interface LedgerOptions {
-  /** Only lines about this item. */
+  /** Only lines about this item, under any name that a rename has given it or taken from it. */
   readonly item?: string | ItemKey
   /** Only lines about items that match this pattern, or hold one that does, as for `MeshNode.holders()`. */
   readonly pattern?: string
@@ -30,6 +30,10 @@ export interface LedgerOptions {
    * actor `steve` also matches `player:Steve`, as an actor or as a scope. Default false.
    */
   readonly loose?: boolean
+  /** With `loose`, takes `by` letter for letter. It still matches a player as an actor or as a scope. Default false. */
+  readonly exactBy?: boolean
+  /** With `loose`, takes `item` letter for letter, and leaves out its variants. Default false. */
+  readonly exactItem?: boolean
   /** Also gives the lines of deals, which have the outcomes 'dealt' and 'undone'. Default false. */
   readonly deals?: boolean
   /** Only entries from this wall time on, in milliseconds since the Unix epoch. */
@@ -64,8 +68,9 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
     throw new InvalidArgumentError(`ledger: a limit of 1 to ${MAX_LIMIT}`)
   if (typeof follow !== 'boolean') throw new InvalidArgumentError('ledger: follow is true or false')
   if (typeof loose !== 'boolean') throw new InvalidArgumentError('ledger: loose is true or false')
-  const { deals = false } = options
-  if (typeof deals !== 'boolean') throw new InvalidArgumentError('ledger: deals is true or false')
+  const { deals = false, exactBy = false, exactItem = false } = options
+  for (const [name, flag] of Object.entries({ deals, exactBy, exactItem }))
+    if (typeof flag !== 'boolean') throw new InvalidArgumentError(`ledger: ${name} is true or false`)
   const { world } = options
   if (world !== undefined && storage === undefined)
     throw new InvalidArgumentError('ledger: a world says which storage is meant, so name the storage too')
@@ -80,6 +85,8 @@ export function checkQuery(options: LedgerOptions, vocabulary: ItemVocabulary = 
     sinceMs,
     untilMs,
     loose,
+    ...(exactBy && { exactBy }),
+    ...(exactItem && { exactItem }),
     deals,
     limit,
     follow,

@@ -6,6 +6,7 @@ import {
   folded,
   type LedgerFilter,
   latestMsOf,
+  namesWanted,
   SEARCHED_FIELDS,
   type StoredEntry,
   searchTerms,
@@ -123,8 +124,8 @@ export class SegmentDigest {
     const { definitions, ranges, sinceMs, untilMs } = filter
     // A line must have one name of each of these lists.
     const wanted = [...SEARCHED_FIELDS, 'scope' as const].flatMap((field) => {
-      const name = filter[field]
-      return name === undefined ? [] : [[bitsOf(field, folded(name))]]
+      const names = namesWanted(filter, field)
+      return names.length === 0 ? [] : [names.map((name) => bitsOf(field, folded(name)))]
     })
     if (ranges) wanted.push([...ranges.keys()].map((run) => bitsOf('run', folded(run))))
     if (definitions) wanted.push(definitions.map((hash) => bitsOf('definition', hash)))

@@ -3,7 +3,7 @@ import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { inSlices } from '../../base/util/slices.js'
 import type { LedgerGroup } from '../../durable/ledger/entry.js'
-import { isOfNamesake, LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
+import { hasExactNames, isOfNamesake, LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { type PageCursor, readCursor } from '../../history/core/page-cursor.js'
 import { type LedgerSearch, MAX_LINES_ASKED } from '../../history/core/search.js'
@@ -29,6 +29,8 @@ export interface LedgerSumOptions extends Omit<LedgerSearchOptions, 'before' | '
   readonly limit?: number
   /** How many of the first sums to leave out. Default 0. */
   readonly offset?: number
+  /** Whether the largest net deposit or the largest net withdrawal comes first. Default 'deposits'. */
+  readonly order?: 'deposits' | 'withdrawals'
 }
 
 const FILTERS = {
@@ -41,6 +43,8 @@ const FILTERS = {
   sinceMs: true,
   untilMs: true,
   loose: true,
+  exactBy: true,
+  exactItem: true,
   limit: true,
   signal: true,
 } as const
@@ -93,8 +97,10 @@ export class LedgerView {
     const query = { ...checkQuery(options, this.#core.vocabulary), limit }
     const { cursor, describe, ledgers } = await this.#askAll(query, options, readCursor(options.before))
     const { entries, next, servers } = mergeLedgers(ledgers, limit, cursor)
-    // A server of 0.10.0 ignores the world. Its lines are dropped only here, so that the cursor moves past them.
-    const wanted = entries.filter((entry) => entry.type === 'gap' || !isOfNamesake(entry, query))
+    // An older server ignores the world or the exact names. Its lines are dropped only here, so that the cursor moves past them.
+    const wanted = entries.filter(
+      (entry) => entry.type === 'gap' || (!isOfNamesake(entry, query) && hasExactNames(entry, query)),
+    )
     return { entries: wanted.map(jsonSafe), ...describe(servers), next }
   }
 
@@ -104,12 +110,20 @@ export class LedgerView {
    * @throws InvalidArgumentError, AbortedError, DiskError
    */
   async sums(options: LedgerSumOptions = {}): Promise<MeshLedgerSums> {
-    requireKnownOptions('ledger.sums', options, { ...FILTERS, timeoutMs: true, groupBy: true, offset: true })
-    const { groupBy: asked = [], limit = 100, offset = 0 } = options
+    requireKnownOptions('ledger.sums', options, {
+      ...FILTERS,
+      timeoutMs: true,
+      groupBy: true,
+      offset: true,
+      order: true,
+    })
+    const { groupBy: asked = [], limit = 100, offset = 0, order = 'deposits' } = options
     if (!Array.isArray(asked) || !asked.every((group) => LEDGER_GROUPS.includes(group)))
       throw new InvalidArgumentError("ledger: groupBy is a list of 'by', 'player', 'item' and 'storage'")
     if (!(Number.isSafeInteger(offset) && offset >= 0))
       throw new InvalidArgumentError('ledger: offset is a whole number')
+    if (order !== 'deposits' && order !== 'withdrawals')
+      throw new InvalidArgumentError("ledger: order is 'deposits' or 'withdrawals'")
     const groupBy = [...new Set(asked)]
     const query = checkQuery(options, this.#core.vocabulary)
     const search = {
@@ -124,7 +138,7 @@ export class LedgerView {
     const { sums, ...rest } = await mergeSums(environment, ledgers, { ...query, groupBy }, (item) =>
       itemNames.current(item),
     )
-    const page = sums.slice(offset, offset + limit)
+    const page = (order === 'deposits' ? sums : sums.toReversed()).slice(offset, offset + limit)
     await inSlices(environment, page, jsonSafe)
     return { sums: page, ...rest, ...describe(rest.servers) }
   }

@@ -170,6 +170,8 @@ t.test('inquiries keep their bytes', async (t) => {
     ],
     [{ ...SEARCH, pattern: '*' }, '9313011161696173616201f50302f404f6f6f400f6f6612a'],
     [{ ...SEARCH, deals: true }, '9413011161696173616201f50302f404f6f6f400f6f6f6f5'],
+    [{ ...SEARCH, exactBy: true }, '9613011161696173616201f50302f404f6f6f400f6f6f6f6f6f5'],
+    [{ ...SEARCH, exactItem: true }, '9713011161696173616201f50302f404f6f6f400f6f6f6f6f6f6f5'],
   ])
 })
 
@@ -278,7 +280,7 @@ t.test('the checks of deposits keep their bytes', async (t) => {
 })
 
 t.test('the tuples of earlier and later releases are read, and malformed ones are refused', async (t) => {
-  const search = { ...SEARCH, deals: true, world: 'nether' }
+  const search = { ...SEARCH, deals: true, world: 'nether', exactBy: true, exactItem: true }
   const tuple = inquiryToTuple(1, search)
   t.strictSame(inquiryFromTuple([...tuple, 'later'])?.inquiry, search)
   t.strictSame(inquiryFromTuple(tuple.slice(0, 9))?.inquiry, {
