@@ -19,7 +19,16 @@ const TITLE = 'the report opens in a browser, asks nobody for anything, and show
 t.test(TITLE, { skip: withoutChromium }, async (t) => {
   const directory = await temporaryDirectory(t)
   const lines = [100, 500].map((at) => ({ type: 'raft', server: 's1', at, term: 1, commit: at }) as const)
-  const history = example({ lines, quantities: { '<b>gold</b>': 5 } })
+  const login = {
+    type: 'login',
+    id: 'l',
+    player: 'ann',
+    server: 's1',
+    start: 100,
+    end: 110,
+    outcome: 'failed',
+  } as const
+  const history = example({ lines: [...lines, login], quantities: { '<b>gold</b>': 5 } })
   const name = 'run.html'
   await writeReport(createRealEnvironment().disk, { directory, name }, history, judge(history))
   const path = join(directory, name)
@@ -40,6 +49,10 @@ t.test(TITLE, { skip: withoutChromium }, async (t) => {
       t.same(await page.locator('#accepted small').allTextContents(), ['side A', 'side B', 'side B'])
       for (const server of [...history.run.servers, 'term', 'commit'])
         t.ok(await page.locator('.lane h3', { hasText: server }).isVisible(), `${server} has a lane`)
+      const refused = await page.locator('dt:text-is("refused") + dd').textContent()
+      t.same([refused, await page.locator('#refusals td').first().textContent()], ['1', '1'])
+      t.match(await page.locator('aside h2').allTextContents(), [/^Faults/, /^Checks/])
+      t.notMatch(await page.locator('.legend').textContent(), /leads/, 'no server has led')
       const overflow = await page.evaluate('document.documentElement.scrollWidth - innerWidth')
       t.ok(Number(overflow) <= 0, `${size}: no scrolling to the side`)
       const whole = await page.locator('#range').textContent()

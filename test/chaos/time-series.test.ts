@@ -46,3 +46,11 @@ t.test('a server leads until it learns of another leader, or dies', async (t) =>
     { server: 's2', start: 300, end: 900 },
   ])
 })
+
+t.test('a leader that was elected before the play has its band', async (t) => {
+  const lines = [50, 100, 150].map((at) => {
+    const leader = at < 150 ? 's1' : 's2'
+    return { type: 'raft', server: 's1', at, term: 1, commit: at, leader } as const
+  })
+  t.strictSame(leadershipsOf(example({ lines })), [{ server: 's1', start: 50, end: 150 }])
+})

@@ -32,15 +32,19 @@ const REASONS: Readonly<Record<string, string>> = {
   TRADE_REFUSED: 'the shop or the player lacked the items',
 }
 
+/** The operations of all clients and players. The game itself calls a gift off when a friend has just left, which is no attempt. */
+export function attemptsOf({ operations, plays }: History): (Operation | Play)[] {
+  const isCalledOff = ({ error, outcome, type }: Play) =>
+    type === 'gift' && outcome === 'failed' && error === undefined
+  return [...operations, ...plays.filter((play) => !isCalledOff(play))]
+}
+
 /** Groups the refused operations by their error code, the most frequent first. */
-export function refusalsOf({ faults, operations, plays }: History): Refusals[] {
+export function refusalsOf(history: History): Refusals[] {
+  const { faults } = history
   const byCode = new Map<string, (Operation | Play)[]>()
-  // The game itself calls a gift off, when a friend has just left.
-  const attempts = [
-    ...operations,
-    ...plays.filter(({ error, type }) => type !== 'gift' || error !== undefined),
-  ]
-  for (const each of attempts) if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
+  for (const each of attemptsOf(history))
+    if (each.outcome === 'failed') addTo(byCode, each.error ?? 'no code', each)
   return [...byCode]
     .map(([code, refused]) => ({
       code,

@@ -37,6 +37,7 @@ button:hover { border-color: var(--ink) }
 aside { width: 380px; max-height: 92vh; overflow: auto }
 ol, ul { margin: 0; padding-left: 24px }
 li { overflow-wrap: anywhere }
+aside ol { max-height: 45vh; overflow: auto }
 aside ol button { vertical-align: top; width: 100%; text-align: left; border: 0; background: none; padding: 1px 4px; font-size: 12px }
 .checks { list-style: none; padding: 0 }
 .checks li { margin-bottom: 4px }

@@ -2,7 +2,7 @@ import type { History } from '../history/history.js'
 import type { CheckResult } from '../judge/check.js'
 import type { Verdict } from '../judge/judge.js'
 import { describeTally } from '../judge/tally.js'
-import { refusalsOf } from '../refusals.js'
+import { attemptsOf, refusalsOf } from '../refusals.js'
 import { escapeHtml } from './escape-html.js'
 import { ledgerOf } from './ledger.js'
 import { PAGE_SCRIPT } from './page-script.js'
@@ -55,7 +55,7 @@ export function renderPage(history: History, { verdict, checks, tally }: Verdict
 <i style="background:var(--unknown)"></i>unknown <i style="background:var(--shade)"></i>fault, or side A of a split
 <i style="background:var(--side)"></i>side B
 <i style="background:var(--down)"></i>cannot work <i style="background:var(--mark)"></i>all mended, all equal
-<i style="background:var(--leader)"></i>leads the Raft group
+${leadershipsOf(history).length > 0 ? '<i style="background:var(--leader)"></i>leads the Raft group' : ''}
 </span>
 </nav>
 <h2>Operations a second, by server</h2>
@@ -72,10 +72,10 @@ ${lane('ms', 'latency of successful operations over time')}
 <div class="scroll" id="ledger" tabindex="0">${ledgerTable(history)}</div>
 </section>
 <aside>
-<h2>Checks</h2>
-<ul class="checks">${checks.map(checkItem).join('\n')}</ul>
 <h2>Faults (${faults.length})</h2>
 <ol>${faults.map(({ title: name, start, end, effects }, index) => `<li><button data-fault="${index}">${escapeHtml(`${seconds(start)} to ${seconds(end)}: ${name} (${effects.join(', ') || 'no effect seen'})`)}</button></li>`).join('\n')}</ol>
+<h2>Checks</h2>
+<ul class="checks">${checks.map(checkItem).join('\n')}</ul>
 </aside>
 </main>
 <script type="application/json" id="data">${dataOf(history)}</script>
@@ -85,17 +85,22 @@ ${lane('ms', 'latency of successful operations over time')}
 `
 }
 
-function factsOf({ run, operations, faults }: History): Record<string, string> {
+function factsOf(history: History): Record<string, string> {
+  const { run, faults } = history
   const { backlogMs, rested, converged } = run
-  const accepted = operations.filter(({ outcome }) => outcome === 'ok').length
+  const attempts = attemptsOf(history)
+  const countOf = (wanted: string) =>
+    attempts.filter(({ outcome }) => outcome === wanted).length.toLocaleString('en')
   const isEqual = rested !== undefined && converged !== undefined
   return {
     servers: String(run.servers.length),
     over: run.backend ?? 'links',
     ...(run.players && { players: `${run.players.names.length}, saved in ${run.players.saves}` }),
     seed: String(run.seed),
-    operations: operations.length.toLocaleString('en'),
-    accepted: accepted.toLocaleString('en'),
+    operations: attempts.length.toLocaleString('en'),
+    accepted: countOf('ok'),
+    refused: countOf('failed'),
+    unknown: countOf('unknown'),
     faults: String(faults.length),
     ...(backlogMs !== undefined && { "hubs' backlog": `${Math.round(backlogMs).toLocaleString('en')} ms` }),
     'equal after': isEqual ? `${Math.round(converged - rested).toLocaleString('en')} ms` : 'never',

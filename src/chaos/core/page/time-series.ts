@@ -62,18 +62,28 @@ export interface Leadership {
 
 /**
  * Returns when each server believed that it was the Raft leader. Two periods overlap until the old leader sees the
- * new term.
+ * new term. A server reports no election that took place before it began to serve, so its samples count too.
  */
-export function leadershipsOf({ run, notices, faults }: History): Leadership[] {
-  const endOfRun = run.converged ?? run.rested ?? notices.reduce((last, { at }) => Math.max(last, at), 0)
+export function leadershipsOf({ run, notices, faults, raft }: History): Leadership[] {
+  const endOfRun =
+    run.converged ?? run.rested ?? [...notices, ...raft].reduce((last, { at }) => Math.max(last, at), 0)
   return run.servers.flatMap((server) => {
-    const heard = notices.filter((notice) => notice.type === 'leader' && notice.server === server)
-    const ends = faults.flatMap(({ down, start }) => (down.includes(server) ? [start] : []))
-    return heard.flatMap(({ subject, at }, index) => {
-      if (subject !== server) return []
-      const next = Math.min(heard[index + 1]?.at ?? endOfRun, ...ends.filter((end) => end > at))
-      return [{ server, start: at, end: next }]
-    })
+    const outages = faults.filter(({ down }) => down.includes(server))
+    const sampled = raft
+      .filter(({ at }) => !outages.some(({ start, end }) => start <= at && at < end))
+      .map(({ leader = '', ...sample }) => ({ ...sample, subject: leader }))
+    const heard = [...notices.filter(({ type }) => type === 'leader'), ...sampled]
+      .filter((each) => each.server === server)
+      .sort((left, right) => left.at - right.at)
+    const periods: Leadership[] = []
+    for (const [index, { at, subject }] of heard.entries()) {
+      if (subject !== server) continue
+      const stops = outages.map(({ start }) => start).filter((start) => start > at)
+      const end = Math.min(heard[index + 1]?.at ?? Math.max(at, endOfRun), ...stops)
+      const start = periods.at(-1)?.end === at ? periods.pop()!.start : at
+      periods.push({ server, start, end })
+    }
+    return periods
   })
 }
 
