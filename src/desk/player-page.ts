@@ -13,6 +13,7 @@ import { difference } from './core/restoration.js'
 import type { DeskHost } from './desk-host.js'
 import { type LentSaves, requireLent } from './lent-saves.js'
 import { allOf, type HeldItems, type ItemAmount, NO_BELONGINGS, SaveReader } from './save-reader.js'
+import { answerOfStore } from './store-reads.js'
 import { type PlayerStatus, readPlayer, serversAwaitedBy, UnlistedItemsError } from './stored-player.js'
 
 const LATEST_MOVES = 20
@@ -53,14 +54,17 @@ export interface PlayerPage {
   readonly notes: readonly string[]
 }
 
-/** @throws NotFoundError, SaveDamagedError, ConfigError, and what the store and `itemsOf` throw */
+/** @throws NotFoundError, SaveDamagedError, SaveCallbackError, ConfigError, and what `itemsOf` throws */
 export async function playerPage(
   host: DeskHost,
   ledger: PlayersLedger,
   { id, saves, timeoutMs }: { readonly id: string; readonly saves: LentSaves } & Pick<Limit, 'timeoutMs'>,
 ): Promise<PlayerPage> {
   const store = requireLent(saves, 'store')
-  const { awaitedServers, damage, mark, scope, state, status } = await readPlayer(host, saves, id)
+  const { awaitedServers, damage, mark, scope, state, status } = await answerOfStore(
+    host,
+    readPlayer(host, saves, id),
+  )
   const reader = new SaveReader(host.saves.itemParts, saves)
   const current = damage ? NO_BELONGINGS : reader.read(state, scope)
   const notes = current.uncounted.map((item) => `the amount of ${item} is no whole number, and is left out`)
@@ -71,8 +75,13 @@ export async function playerPage(
   let hasReadOne = false
   let next: HeldItems[] | undefined = damage ? undefined : allOf(current)
   async function* copies() {
+    const all = eachEarlier(store, id)
     try {
-      yield* eachEarlier(store, id)
+      for (;;) {
+        const { done, value } = await answerOfStore(host, all.next())
+        if (done) return
+        yield value
+      }
     } catch (error) {
       notes.push(`the earlier saves cannot be read (${String(error)})`)
     }

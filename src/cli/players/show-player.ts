@@ -1,3 +1,4 @@
+import { ReportedError } from '../../admin/problem.js'
 import type { Given } from '../../admin/routes.js'
 import { isoTime } from '../../base/util/time-text.js'
 import type { CommandContext } from '../../terminal/context.js'
@@ -17,6 +18,8 @@ type Amount = Omit<Page['items'][number], 'by'>
 /** The store and this server's own ledger are read to their ends, whatever the timeout. */
 export const READING_MS = 120_000
 const CHANGES_SHOWN = 8
+/** The store has no such save, is not lent to this server, or fails. */
+const WITHOUT_SAVE: ReadonlySet<string> = new Set(['NOT_FOUND', 'CONFIG_INVALID', 'SAVE_CALLBACK_FAILED'])
 
 export async function showPlayer(context: CommandContext, options: PlayerOptions): Promise<void> {
   const { stderr, stdout } = context
@@ -27,7 +30,11 @@ export async function showPlayer(context: CommandContext, options: PlayerOptions
     'player',
     { player, timeout_ms: timeoutMs },
     timeoutMs + READING_MS,
-  )
+  ).catch((error: unknown) => {
+    if (error instanceof ReportedError && WITHOUT_SAVE.has(error.code))
+      error.message += '. The moves need no save: see `silo-mesh ledger --all --by <player>`'
+    throw error
+  })
   if (options.json) return printJson(stdout, page)
   const display = await displayOf(context, options)
   stdout.write(`${plain(player)} ${statusOf(page)}\n`)
