@@ -1,8 +1,14 @@
-import { DefinitionMissingError, InvalidArgumentError, NotFoundError } from '../base/model/errors.js'
+import {
+  DefinitionMissingError,
+  InvalidArgumentError,
+  NotFoundError,
+  WorldNotHostedError,
+} from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import type { ContainerTransfer } from '../consensus/registry/container-transfer.js'
+import type { ContainerReport } from '../items/containers/attached-container.js'
 import type { Container } from '../items/containers/container.js'
-import { ContainerRun, type RunState } from '../items/containers/container-run.js'
+import { ContainerRun, type RunState, shownState } from '../items/containers/container-run.js'
 import { GuardedContainer } from '../items/containers/guarded-container.js'
 import type { Storage } from '../items/storage/storage.js'
 import type { OperationOptions } from '../items/withdrawals/withdraw-options.js'
@@ -13,6 +19,8 @@ import type { MeshNode } from '../node/mesh-node.js'
 export const MAX_REMOTE_TRANSFERS = 65_536
 /** A transfer that its game has not visited for this long stops following its storage. */
 const RESTING_MS = 60_000
+/** What a visit has found is shown for this long. The Java client reports an empty or full container every two seconds. */
+const FRESH_MS = 6_000
 
 /** A container transfer with the storage of its anchor. */
 export interface ResolvedTransfer {
@@ -30,10 +38,13 @@ export interface Visit {
 }
 
 interface Running {
-  readonly run: ContainerRun
-  readonly visitedMs: number
+  /** Undefined until a visit has reached the storage. */
+  run: ContainerRun | undefined
+  visitedMs: number
+  /** What the latest visit has found. */
+  found: Pick<ContainerReport, 'state'> & { readonly error?: unknown }
   /** Stops counting the transfer's actor as a machine in the ledger. */
-  readonly detach: (() => void) | undefined
+  detach: (() => void) | undefined
 }
 
 /** Runs the container transfers of games on the library's `ContainerRun`, with a stand-in for the container. */
@@ -53,9 +64,13 @@ export class RemoteContainers {
   }
 
   /** Undefined unless a game has lately visited the transfer. */
-  progressOf(id: string): Pick<ContainerRun, 'moved' | 'state'> | undefined {
-    const { run, visitedMs = Number.NEGATIVE_INFINITY } = this.running.get(id) ?? {}
-    return this.core.environment.clock.monotonicMs() - visitedMs < RESTING_MS ? run : undefined
+  progressOf(id: string): ContainerReport | undefined {
+    const running = this.running.get(id)
+    if (!running) return undefined
+    const quietMs = this.core.environment.clock.monotonicMs() - running.visitedMs
+    if (quietMs >= RESTING_MS) return undefined
+    const { error, state }: Running['found'] = quietMs < FRESH_MS ? running.found : { state: 'unvisited' }
+    return { state, error, moved: running.run?.moved ?? 0n }
   }
 
   /** @throws NotFoundError, InvalidArgumentError, WorldNotHostedError */
@@ -64,27 +79,58 @@ export class RemoteContainers {
     const transfer = node.containerTransfers.peek(id)
     const anchor = transfer && node.anchors.peek(transfer.anchor)
     if (!transfer || !anchor) throw new NotFoundError(`no container transfer ${id}`)
-    if (transfer.direction !== direction)
-      throw new InvalidArgumentError(
-        `container transfer ${id} is an ${transfer.direction}, not an ${direction}`,
-      )
-    return { transfer, storage: node.storageOf(anchor) }
+    try {
+      if (transfer.direction !== direction)
+        throw new InvalidArgumentError(
+          `container transfer ${id} is an ${transfer.direction}, not an ${direction}`,
+        )
+      return { transfer, storage: node.storageOf(anchor) }
+    } catch (error) {
+      this.noteVisit(id).found = failureOf(error)
+      throw error
+    }
   }
 
   /** Moves what the transfer allows now. @throws what the storage throws; nothing has moved */
-  visit(
+  visit(resolved: ResolvedTransfer, visit: Visit): RunState | 'disabled' {
+    if (!resolved.transfer.enabled) return 'disabled'
+    const running = this.noteVisit(resolved.transfer.id)
+    if (this.core.moveGate.isClosed || this.core.freshness.isAwaited) {
+      running.found = { state: 'held' }
+      // The game visits a transfer in this state again soon.
+      return 'moving'
+    }
+    try {
+      const state = this.move(running, resolved, visit)
+      running.found = { state: shownState(state, running.run) }
+      return state
+    } catch (error) {
+      running.found = failureOf(error)
+      throw error
+    }
+  }
+
+  stop(): void {
+    this.core.containerRunners.delete(this)
+    for (const { detach, run } of this.running.values()) {
+      run?.stop()
+      detach?.()
+    }
+    this.running.clear()
+  }
+
+  private move(
+    running: Running,
     resolved: ResolvedTransfer,
     { container, isPreview, options, remaining }: Visit,
-  ): RunState | 'disabled' {
-    if (!resolved.transfer.enabled) return 'disabled'
-    // The game visits a transfer in this state again soon.
-    if (this.core.moveGate.isClosed || this.core.freshness.isAwaited) return 'moving'
-    const nowMs = this.core.environment.clock.monotonicMs()
-    const nowUs = Math.floor(nowMs * 1_000)
+  ): RunState {
+    const nowUs = Math.floor(running.visitedMs * 1_000)
     const { x, y, z } = resolved.transfer.position
     const { by = `container:${x},${y},${z}` } = options
     const visit = { container, remaining, options: { ...options, by } }
-    const run = this.runOf(resolved, by, nowMs)
+    const run = this.runOf(running, resolved, nowUs)
+    running.detach?.()
+    running.detach = this.core.durableState.ledger?.machines.attach(by)
     if (resolved.transfer.direction === 'input') {
       // A crash must keep all deposits together with their outcome, or none.
       const transaction = resolved.storage.transaction()
@@ -103,36 +149,33 @@ export class RemoteContainers {
     return second === 'idle' ? state : second
   }
 
-  stop(): void {
-    this.core.containerRunners.delete(this)
-    for (const { detach, run } of this.running.values()) {
-      run.stop()
-      detach?.()
+  /** Makes a transfer the most recently visited one, and forgets those that have rested for too long. */
+  private noteVisit(transferId: string): Running {
+    const nowMs = this.core.environment.clock.monotonicMs()
+    const running: Running = this.running.get(transferId) ?? {
+      run: undefined,
+      visitedMs: nowMs,
+      found: { state: 'idle' },
+      detach: undefined,
     }
-    this.running.clear()
-  }
-
-  private runOf({ storage, transfer }: ResolvedTransfer, by: string, nowMs: number): ContainerRun {
-    const before = this.running.get(transfer.id)
-    let run = before?.run
-    before?.detach?.()
-    this.running.delete(transfer.id)
-    for (const [id, { detach, run: other, visitedMs }] of this.running) {
+    this.running.delete(transferId)
+    for (const [id, { detach, run, visitedMs }] of this.running) {
       if (this.running.size < MAX_REMOTE_TRANSFERS && nowMs - visitedMs < RESTING_MS) break
-      other.stop()
+      run?.stop()
       detach?.()
       this.running.delete(id)
     }
-    if (run?.parts.transfer !== transfer || run.parts.storage !== storage) {
-      run?.stop()
-      run = new ContainerRun(this.partsOf(transfer, storage), Math.floor(nowMs * 1_000), run)
-    }
-    this.running.set(transfer.id, {
-      run,
-      visitedMs: nowMs,
-      detach: this.core.durableState.ledger?.machines.attach(by),
-    })
-    return run
+    running.visitedMs = nowMs
+    this.running.set(transferId, running)
+    return running
+  }
+
+  private runOf(running: Running, { storage, transfer }: ResolvedTransfer, nowUs: number): ContainerRun {
+    const before = running.run
+    if (before?.parts.transfer === transfer && before.parts.storage === storage) return before
+    before?.stop()
+    running.run = new ContainerRun(this.partsOf(transfer, storage), nowUs, before)
+    return running.run
   }
 
   /** A run lasts, whereas its container and attribution come with each visit. */
@@ -161,6 +204,10 @@ export class RemoteContainers {
       },
     }
   }
+}
+
+function failureOf(error: unknown): Running['found'] {
+  return error instanceof WorldNotHostedError ? { state: 'no-host' } : { state: 'failed', error }
 }
 
 function fetch(run: ContainerRun, nowUs: number): RunState {

@@ -8,6 +8,7 @@ import { type Place, pageOfStorages, rightsByServer } from '../../node/status/st
 import type { Handlers } from '../handler.js'
 import { type browseRoutes, MAX_BROWSED } from '../routes/browse.js'
 import { toWire } from '../wire.js'
+import { hostsByWorld } from '../world-hosts.js'
 import { anchorPageHandlers } from './anchor-pages.js'
 import { definitionOf, openStorage } from './items.js'
 
@@ -18,7 +19,7 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
   return {
     storages_page: async (query) => {
       adminAccess(node).requireWorldsLoaded()
-      return toWire(await pageOfStorages(storages, query))
+      return toWire({ ...(await pageOfStorages(storages, query)), elsewhere: worldsElsewhere(node) })
     },
     storage_lookup: async ({ storage: typed, world }) => {
       adminAccess(node).requireLoaded()
@@ -57,6 +58,15 @@ export function browseHandlers(node: MeshNode): Handlers<typeof browseRoutes> {
       }),
     ...anchorPageHandlers(node),
   }
+}
+
+function worldsElsewhere(node: MeshNode) {
+  const hosted = new Set(node.worlds.list())
+  const others = [...hostsByWorld(node)].filter(([world]) => !hosted.has(world))
+  const entries = others
+    .slice(0, MAX_BROWSED)
+    .map(([world, hosts]) => ({ world, hosts: hosts.map(({ serverId }) => serverId) }))
+  return { total: others.length, entries }
 }
 
 function newest<Entry>(all: readonly Entry[]) {

@@ -1,4 +1,4 @@
-import { DefinitionMissingError, NotFoundError } from '../../base/model/errors.js'
+import { DefinitionMissingError, NotFoundError, WorldNotHostedError } from '../../base/model/errors.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
 import type { Scheduler } from '../../base/ports/environment.js'
 import { nextTurn } from '../../base/util/next-turn.js'
@@ -14,6 +14,7 @@ import type { Handlers, StreamHandler } from '../handler.js'
 import type { HandlerInput } from '../route.js'
 import type { itemRoutes } from '../routes/items.js'
 import { toWire } from '../wire.js'
+import { whereToAsk } from '../world-hosts.js'
 
 type ItemRoutes = typeof itemRoutes
 type Change = Pick<HandlerInput<ItemRoutes['deposit']>, 'storage' | 'world' | 'item' | 'level'>
@@ -129,7 +130,14 @@ function unknown(what: string, id: string, { identity }: MeshNode): NotFoundErro
 }
 
 export function openStorage(node: MeshNode, id: string, world: string | undefined): Storage {
-  return node.storage(id, world === undefined ? {} : { world })
+  if (world === undefined) return node.storage(id)
+  try {
+    return node.storage(id, { world })
+  } catch (error) {
+    // The library advises a programmer to host the world, whereas an operator is looking for the storage.
+    if (error instanceof WorldNotHostedError) error.message = whereToAsk(node, world)
+    throw error
+  }
 }
 
 async function* inTurns<T>(values: Iterable<T>, scheduler: Scheduler): AsyncGenerator<T> {

@@ -7,6 +7,7 @@ import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
 import type { structureRoutes } from '../routes/structure.js'
+import { causesInSource, outageOf, unhostedWorldOf } from '../transfer-causes.js'
 import { toWire } from '../wire.js'
 
 const PAGE_SIZE = 500
@@ -38,15 +39,16 @@ export function structureHandlers(
     },
     transfers: async (filter, send, signal) => {
       const list = (page: PageOf) => transfers.list({ ...filter, ...page })
+      const outage = outageOf(node)
       for await (const transfer of entriesOf(list)) {
         if (signal.aborted) return
-        await send(describeRun(node, transfer))
+        await send(describeRun(node, transfer, outage))
       }
     },
     transfer: async ({ id, timeout_ms: timeoutMs }) => {
       const transfer = await transfers.get(id, { timeoutMs })
       if (transfer === undefined) throw new NotFoundError(`no transfer ${id} as this server sees it`)
-      return describeRun(node, transfer)
+      return describeRun(node, transfer, outageOf(node))
     },
     transfer_create: async ({ timeout_ms: timeoutMs, leave_in_storage: leaveInStorage = null, ...content }) =>
       toWire(await transfers.create({ ...content, leaveInStorage }, { timeoutMs })),
@@ -109,13 +111,23 @@ async function* entriesOf<Entry>(list: (page: PageOf) => Promise<Page<Entry>>): 
   } while (after !== undefined)
 }
 
-export function describeRun(node: MeshNode, transfer: Transfer) {
+/** `reported` is what the transfer's owner has said, if that is another server. */
+export function describeRun(
+  node: MeshNode,
+  transfer: Transfer,
+  outage: ReturnType<typeof outageOf>,
+  reported?: { readonly state: string; readonly moved: bigint },
+) {
   const { owner, progress } = node.transfers.status(transfer.id)
-  const { state, moved, waiting: waitingForRights } = progress ?? {}
-  const source = node.anchors.peek(transfer.from)
-  const isUnhosted = source?.ownWorld === true && !adminAccess(node).hasLiveHost(source.world)
-  const run = toWire({ ...transfer, owner, state, moved, waitingForRights })
-  return { ...run, ...(isUnhosted && { unhosted_world: source.world }) }
+  const { state, moved } = reported ?? progress ?? {}
+  const [source, target] = [node.anchors.peek(transfer.from), node.anchors.peek(transfer.to)]
+  const world = unhostedWorldOf(node, [source, target])
+  return {
+    ...toWire({ ...transfer, owner, state, moved, waitingForRights: progress?.waiting }),
+    ...toWire(causesInSource(node, transfer, source, { serverId: owner, state })),
+    ...(world !== undefined && { unhosted_world: world }),
+    ...(outage && { outage }),
+  }
 }
 
 function requireVoter(node: MeshNode, server: string): void {

@@ -2,18 +2,16 @@ import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { Handlers } from '../handler.js'
 import type { worldRoutes } from '../routes/worlds.js'
+import { hostsByWorld } from '../world-hosts.js'
 
 export function worldHandlers(node: MeshNode): Handlers<typeof worldRoutes> {
-  const { members, worlds } = node
-  const { hasDeparted, isLastingHost, mayLackWrites } = adminAccess(node)
+  const { worlds } = node
+  const { isLastingHost, mayLackWrites } = adminAccess(node)
   return {
     worlds: async (_, send, signal) => {
-      const present = members.list().filter(({ serverId }) => !hasDeparted(serverId))
-      const names = new Set(present.flatMap((member) => member.worlds))
-      for (const world of [...names].sort()) {
+      for (const [world, members] of hostsByWorld(node)) {
         if (signal.aborted) return
-        const hosts = present.flatMap((member) => (member.worlds.includes(world) ? [member.serverId] : []))
-        hosts.sort()
+        const hosts = members.map(({ serverId }) => serverId)
         const hosted = worlds.list().includes(world)
         const lasting = hosts.filter(isLastingHost)
         const doubtful = lasting.length > 1 ? lasting.filter((host) => mayLackWrites(host, world)) : []

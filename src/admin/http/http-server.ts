@@ -23,6 +23,7 @@ const TEXT = 'text/plain; charset=utf-8'
 export const DASHBOARD_ROUTES = [
   'overview',
   'storages_page',
+  'storage_lookup',
   'storage_rights',
   'supply',
   'player',

@@ -1,10 +1,10 @@
 import * as v from 'valibot'
 import { MAX_TRANSFERS_ASKED } from '../../audit/core/inquiry-messages.js'
 import { call } from '../route.js'
-import { nullableText, optionalText, quantity } from './fields.js'
+import { flag, nullableNumber, nullableText, optionalText, quantity } from './fields.js'
 import { withdrawalCase } from './items.js'
 import { duplicate } from './reports.js'
-import { anchor, transferRun } from './structure.js'
+import { anchor, causesInSource, transferRun } from './structure.js'
 
 /** The longest page of the routes that the dashboard polls, and the most cases of each kind that it lists. */
 export const MAX_BROWSED = MAX_TRANSFERS_ASKED
@@ -14,16 +14,20 @@ const page = {
   after: optionalText,
 }
 const place = { storage: v.string(), world: nullableText }
-/** `position` is three whole numbers, and `anchor` an id. */
+/** `position` is up to three numbers, and `anchor` an id. */
 const anchorSearch = {
   storage: optionalText,
+  /** Makes `storage` the id of one storage: that of the world `storage_world`, or without it the shared one. */
+  exact_storage: flag,
+  storage_world: optionalText,
   world: optionalText,
   position: optionalText,
   anchor: optionalText,
 }
 /** The servers that could not be asked, each with its status as a member, or 'silent' if it is alive. */
 const unheard = v.array(v.object({ server_id: v.string(), status: v.string() }))
-const newest = <Entry extends v.GenericSchema>(entry: Entry) =>
+/** Up to `MAX_BROWSED` entries, and how many there are. */
+const someOf = <Entry extends v.GenericSchema>(entry: Entry) =>
   v.object({ total: v.number(), entries: v.array(entry) })
 
 /** Reads whose answers have a bounded size, however large the mesh is. */
@@ -36,6 +40,8 @@ export const browseRoutes = {
       storages: v.array(v.object({ ...place, kinds: v.number(), quantity })),
       total: v.number(),
       next: nullableText,
+      /** The worlds whose storages are left out, because only other servers host them. */
+      elsewhere: someOf(v.object({ world: v.string(), hosts: v.array(v.string()) })),
     }),
   ),
   storage_lookup: call(
@@ -71,9 +77,9 @@ export const browseRoutes = {
     'Get the newest conflicts, compensations and duplicates',
     {},
     v.object({
-      conflicts: newest(withdrawalCase),
-      compensations: newest(withdrawalCase),
-      duplicates: newest(duplicate),
+      conflicts: someOf(withdrawalCase),
+      compensations: someOf(withdrawalCase),
+      duplicates: someOf(duplicate),
     }),
   ),
   anchors_page: call(
@@ -113,6 +119,11 @@ export const browseRoutes = {
           filter: v.picklist(['whitelist', 'blacklist']),
           items: v.array(v.string()),
           enabled: v.boolean(),
+          rate: v.number(),
+          keep_in_container: nullableNumber,
+          leave_in_storage: nullableNumber,
+          /** The world of the storage, if none of its hosts can be reached. */
+          unhosted_world: nullableText,
           /** One for each server whose game has attached the container. */
           runs: v.array(
             v.object({
@@ -120,6 +131,7 @@ export const browseRoutes = {
               state: v.string(),
               moved: quantity,
               error: v.nullish(v.string()),
+              ...causesInSource,
             }),
           ),
         }),

@@ -43,6 +43,14 @@ const transfer = {
   ...entity,
 }
 
+/** What the answering server sees in the source of a transfer that takes nothing out of it. */
+export const causesInSource = {
+  /** Set if the source has items for the transfer, but no more than it is to leave there. */
+  is_at_level: v.optional(v.nullable(v.boolean())),
+  /** Up to five servers that hold the rights for which it waits, each with its status as a member. */
+  rights_holders: v.optional(v.nullable(v.array(v.object({ server_id: v.string(), status: v.string() })))),
+}
+
 /** Who runs a transfer. Only the owner knows the state and what it has moved; elsewhere they are null. */
 export const transferRun = v.object({
   ...transfer,
@@ -50,8 +58,11 @@ export const transferRun = v.object({
   state: nullableText,
   moved: nullableText,
   waiting_for_rights: nullableNumber,
-  /** The world of the source, if none of its hosts can be reached. */
+  /** The world of the source, or else of the target, if none of its hosts can be reached. */
   unhosted_world: v.optional(v.string()),
+  /** Set while this server does not reach the strong keys, without which no server keeps a transfer. */
+  outage: v.optional(v.picklist(['no-majority', 'no-backend'])),
+  ...causesInSource,
 })
 
 const raft = v.object({

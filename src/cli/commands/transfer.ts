@@ -24,6 +24,10 @@ interface CreateOptions extends TimedOptions {
 }
 
 const MAX_RATE = 1_000_000_000
+const OUTAGES = {
+  'no-majority': 'stopped: there is no majority',
+  'no-backend': 'stopped: the backend is away',
+} as const
 
 export function addTransfer(program: Command, context: CommandContext): void {
   const transfer = program
@@ -107,13 +111,23 @@ function describeItems({ items, leave_in_storage: leave }: Given<'transfer'>): s
   return items.join(' ') + (leave ? `, leaving ${leave} of each` : '')
 }
 
-/** Describes a transfer's state, which is empty on any server but its owner. */
-function describeState({ state, waiting_for_rights: waiting }: Given<'transfer'>): string {
+/** Describes a transfer's state. Any server but its owner knows only what stops it from outside, and says nothing otherwise. */
+function describeState(transfer: Given<'transfer'>): string {
+  const { enabled, outage, state, unhosted_world: world, waiting_for_rights: waiting } = transfer
+  if (state === null && enabled && outage) return OUTAGES[outage]
+  if ((state === null || state === 'no-host') && world !== undefined)
+    return `no host of the world ${plain(world)} can be reached`
   if (state === null) return ''
+  if (transfer.is_at_level)
+    return `idle: the source is down to the ${transfer.leave_in_storage} that stay there`
   if (state === 'circling') return 'circling: other transfers bring its items back'
   if (state === 'target-full') return 'waits for space in its target'
   if (state === 'no-host') return 'waits for a server that hosts its worlds'
-  return state === 'waiting-for-rights' ? `waits for rights to ${waiting} kinds of items` : state
+  if (state !== 'waiting-for-rights') return state
+  const holders = (transfer.rights_holders ?? []).map(({ server_id: server, status }) =>
+    status === 'alive' ? server : `${server} (${status === 'left' ? 'stopped' : status})`,
+  )
+  return `waits for rights to ${waiting} kinds of items${holders.length > 0 ? `, held by ${holders.join(', ')}` : ''}`
 }
 
 async function showTransfer(context: CommandContext, id: string, options: TimedOptions): Promise<void> {
@@ -124,9 +138,6 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
     return
   }
   const { created_by: creator, enabled, from, moved, owner, rate, to, version } = transfer
-  const world = transfer.unhosted_world
-  const unknownState =
-    world === undefined ? `ask ${owner ?? 'again'}` : `no host of the world ${plain(world)} can be reached`
   const lines: [string, string][] = [
     ['transfer', id],
     ['from', from],
@@ -134,7 +145,7 @@ async function showTransfer(context: CommandContext, id: string, options: TimedO
     ['items', describeItems(transfer)],
     ['rate', enabled ? `${rate} items a second` : `${rate} items a second, disabled`],
     ['run by', owner ?? 'nobody yet'],
-    ['state', transfer.state === null ? unknownState : describeState(transfer)],
+    ['state', describeState(transfer) || `ask ${owner ?? 'again'}`],
     ['moved', moved === null ? `ask ${owner ?? 'again'}` : `${moved} since ${owner} took it over`],
     ['version', `${version}, made by ${creator}`],
   ]

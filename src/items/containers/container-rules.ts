@@ -7,13 +7,15 @@ import { matchesUnderAnyName, namedItems } from '../../consensus/registry/item-p
 import type { Storage } from '../storage/storage.js'
 import { forOneMove, type Kind } from './tally.js'
 
-export function admits({ filter, items }: ContainerTransfer, key: string, names: ItemNames): boolean {
+type Filter = Pick<ContainerTransfer, 'filter' | 'items'>
+
+export function admits({ filter, items }: Filter, key: string, names: ItemNames): boolean {
   return matchesUnderAnyName(items, key, names) === (filter === 'whitelist')
 }
 
 /** The kinds that an output examines. Those that it names come first, and spare the scan if they are all it wants. */
 export function* outputCandidates(
-  { filter, items }: ContainerTransfer,
+  { filter, items }: Filter,
   storage: Storage,
   names: ItemNames,
 ): IterableIterator<string> {

@@ -12,7 +12,7 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import {
   AttachedContainer,
   type AttachmentHost,
-  type ContainerProgress,
+  type ContainerReport,
 } from '../../items/containers/attached-container.js'
 import { type Container, checkContainer } from '../../items/containers/container.js'
 import { ContainerRounds } from '../../items/containers/container-rounds.js'
@@ -108,10 +108,10 @@ export class Containers {
   }
 
   /** @internal Undefined unless the transfer's container is attached here and has been visited. */
-  progressOf(transferId: string): ContainerProgress | undefined {
+  progressOf(transferId: string): ContainerReport | undefined {
     const transfer = this.#host.registry.containerTransfers.peek(transferId)
     const attached = transfer && this.#attached.get(placeKey(transfer.world, transfer.position))
-    return attached?.progress().find((progress) => progress.transferId === transferId)
+    return attached?.reportOn(transferId)
   }
 
   /** @internal Is told after each visit to a container of the game's own making, whose code may have changed anything. */

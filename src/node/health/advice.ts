@@ -1,3 +1,4 @@
+import { countText } from '../../base/util/count-text.js'
 import { describeUnidentified, REMEDY_OF_UNIDENTIFIED } from '../../saves/core/store-refusals.js'
 import type { StoreGroup, StoreLabel } from '../../saves/core/store-uses.js'
 import { REJOINING_REMEDY } from '../lifecycle/restored-directory.js'
@@ -92,7 +93,7 @@ function adviseKeepers({ servers, status }: HealthFacts): Advice | undefined {
   const cause = holders.every(({ status }) => status === 'left') ? 'stop' : 'absence'
   return {
     topic: 'keepers',
-    message: `the ${cause} of ${names(holders)} has put ${items} items out of reach`,
+    message: `the ${cause} of ${names(holders)} has put ${countText(items)} items out of reach`,
     remedy,
   }
 }

@@ -1,5 +1,6 @@
 import { flagOfScope } from '../../base/model/advised-commands.js'
 import { refusedNameRemedy } from '../../base/model/remedies.js'
+import { countText } from '../../base/util/count-text.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
@@ -183,14 +184,14 @@ export const CHECKS = {
     )
       return
     const refused = [
-      ...(voters ? ['anchors, transfers and locks cannot change'] : []),
+      ...(voters ? ['transfers between anchors stop', 'anchors and locks cannot change'] : []),
       ...(writers ? ['no write reaches QUORUM'] : []),
     ]
     const explained = absent
       .map((server) => explainAbsence(facts, server))
       .find((remedy) => remedy !== undefined)
     yield failure(
-      `no majority: ${size - absent.length} of ${size} ${voters ? 'voters' : 'servers'} can be reached, so ${refused.join(' and ')}`,
+      `no majority: ${size - absent.length} of ${size} ${voters ? 'voters' : 'servers'} can be reached, so ${refused.join(', and ')}`,
       `${explained ?? `Bring back ${names(absent)}.`} Deposits continue meanwhile. So do withdrawals, except of older items on a server that has restarted alone.` +
         (explained
           ? ''
@@ -313,7 +314,7 @@ export const CHECKS = {
     for (const server of servers) {
       const { lag, serverId } = server
       if (!lag || lag.ms < THRESHOLDS.lagMs || isOffDuty(server)) continue
-      const message = `${serverId} lacks ${lag.writes} writes of this server, the oldest ${describeSpan(lag.ms)} old`
+      const message = `${serverId} lacks ${countText(lag.writes)} writes of this server, the oldest ${describeSpan(lag.ms)} old`
       const remedy = isAway(server)
         ? `It catches up when it returns${server.isDisposable ? ', unless the mesh retires it first' : ''}.`
         : `Check the disk, the load and the network of ${serverId}.`
@@ -325,7 +326,7 @@ export const CHECKS = {
     const { locked, servers, status } = facts
     for (const { isDisposable, outOfReach, self, serverId, status } of servers) {
       if (self || outOfReach === 0n) continue
-      const message = `${outOfReach} items are out of reach, because ${serverId} holds the rights and cannot be reached`
+      const message = `${countText(outOfReach)} items are out of reach, because ${serverId} holds the rights and cannot be reached`
       const remedy =
         status === 'alive'
           ? 'It runs, but no link or route leads to it. Check the links of the servers in between.'
@@ -334,7 +335,7 @@ export const CHECKS = {
     }
     for (const [serverId, items] of locked) {
       const retiring = status.retiring.find((each) => each.serverId === serverId)
-      const message = `${items} items are out of reach, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
+      const message = `${countText(items)} items are out of reach, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
       const isHeirWaiting = retiring?.waitsFor.length === 1 && retiring.waitsFor[0] === status.serverId
       const remedy = isHeirWaiting
         ? `They are passing to ${status.serverId}. If that server has just been restored, or has returned with only its keys, this takes formerGraceMs, by default an hour.`
@@ -358,14 +359,17 @@ export const CHECKS = {
   *withdrawals({ withdrawals: { compensations, conflicts, oldestMs, open } }) {
     if (oldestMs >= THRESHOLDS.openWithdrawalMs)
       yield warning(
-        `${open} provisional withdrawals are unsettled, the oldest for ${describeSpan(oldestMs)}`,
+        `${countText(open)} provisional withdrawals are unsettled, the oldest for ${describeSpan(oldestMs)}`,
         'They settle when the servers that hold the rights are linked again.',
       )
     if (conflicts > 0)
-      yield warning(`${conflicts} withdrawals wait for a decision`, 'Run `silo-mesh conflict list`.')
+      yield warning(
+        `${countText(conflicts)} withdrawals wait for a decision`,
+        'Run `silo-mesh conflict list`.',
+      )
     if (compensations > 0)
       yield warning(
-        `${compensations} withdrawals were taken back, and nobody has confirmed that the players returned the items`,
+        `${countText(compensations)} withdrawals were taken back, and nobody has confirmed that the players returned the items`,
         'Run `silo-mesh compensation list`.',
       )
   },
@@ -387,7 +391,8 @@ export const CHECKS = {
     else for (const problem of failingLoads) yield warning(problem, repair)
     if (lockedInsertions.length > 0) {
       const { cause, scope } = lockedInsertions[0]!
-      const others = lockedInsertions.length > 1 ? `, one of ${lockedInsertions.length} such saves` : ''
+      const others =
+        lockedInsertions.length > 1 ? `, one of ${countText(lockedInsertions.length)} such saves` : ''
       yield warning(
         `nobody can take the unsaved insertions of ${scope}${others}, because that save cannot be loaded: ${cause}`,
         isDiskSick
@@ -423,7 +428,7 @@ export const CHECKS = {
     const oldest = `the oldest unsaved move of ${scope} was made ${describeSpan(unsavedMs)} ago`
     if (problem !== undefined)
       yield warning(
-        `${saves.failing} of ${saves.sessions} sessions cannot save; ${unsavedMs > 0 ? oldest : `one is ${scope}`}, and ${problem}`,
+        `${countText(saves.failing)} of ${countText(saves.sessions)} sessions cannot save; ${unsavedMs > 0 ? oldest : `one is ${scope}`}, and ${problem}`,
         `${repair} The sessions then save again, whereas a restart loses what is unsaved.`,
       )
     else if (unsavedMs >= THRESHOLDS.unsavedMoveMs)
@@ -436,7 +441,7 @@ export const CHECKS = {
   *duplicates({ duplicates }) {
     if (duplicates > 0)
       yield warning(
-        `${duplicates} operations took effect more than once`,
+        `${countText(duplicates)} operations took effect more than once`,
         'Run `silo-mesh duplicate list`, which shows each and says how to resolve it.',
       )
   },

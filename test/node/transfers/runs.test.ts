@@ -1,9 +1,12 @@
 import t from 'tap'
 import { describeRun } from '../../../src/admin/handlers/structure.js'
+import { causesInSource, outageOf } from '../../../src/admin/transfer-causes.js'
+import type { AttachedContainer, Container } from '../../../src/index.js'
 import { adminAccess } from '../../../src/node/access/admin.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { gameOf } from '../../game-api/virtual-game.js'
+import { historyMesh } from '../history-mesh.js'
 
 t.test('any server learns how the container of a game behind the game API fares', async (t) => {
   await using mesh = new TestMesh()
@@ -22,6 +25,9 @@ t.test('any server learns how the container of a game behind the game API fares'
   await call({ op: 'containerTransfers.fetch', id, amount: 40, session })
   t.match((await ask()).runs, [{ serverId: 'host', transferId: id, state: 'moving', moved: 3n }])
 
+  await mesh.pass(10_000)
+  t.match((await ask()).runs, [{ state: 'unvisited', moved: 3n }], 'its game may have crashed')
+
   // That is how a server of 0.10.0 treats the question.
   coreOf(host).auditor.reportRequests.receive = () => false
   t.strictSame(await ask(), { runs: [], unheard: [{ serverId: 'host', status: 'silent' }] })
@@ -39,8 +45,66 @@ t.test('a transfer names the world that has lost its last running host', async (
   const ends = { from: await anchorAt(1, true), to: await anchorAt(2, false) }
   const transfer = await mesh.passUntil(host.transfers.create({ ...ends, items: ['*'] }))
   await mesh.pass(1_000)
-  t.equal(describeRun(viewer, transfer).unhosted_world, undefined)
+  t.equal(describeRun(viewer, transfer, undefined).unhosted_world, undefined)
   mesh.crash('host')
   await mesh.pass(20_000)
-  t.equal(describeRun(viewer, transfer).unhosted_world, 'nether')
+  t.equal(describeRun(viewer, transfer, undefined).unhosted_world, 'nether')
 })
+
+t.test('a container at its level is told apart from a full or an empty one', async (t) => {
+  await using mesh = new TestMesh()
+  const node = await mesh.start('a')
+  const placeAt = (x: number) => ({ world: 'w', position: { x, y: 0, z: 0 } })
+  const anchor = await mesh.passUntil(node.anchors.create({ storage: 'vault', ...placeAt(0) }))
+  node.storage('vault').deposit('ore', 100)
+  const ids: string[] = []
+  const containers: AttachedContainer[] = []
+  for (const [direction, start, space] of [
+    ['output', 0, 64],
+    ['output', 0, 3],
+    ['input', 8, 64],
+    ['input', 0, 64],
+  ] as const) {
+    const place = placeAt(ids.length + 1)
+    const transfer = { ...place, anchor: anchor.id, direction, keepInContainer: 5 }
+    ids.push((await mesh.passUntil(node.containerTransfers.create(transfer))).id)
+    containers.push(node.containers.attach(oreChest(start, space), { ...place, scope: null }))
+  }
+  await mesh.pass(5_000)
+  const { runs } = await mesh.passUntil(adminAccess(node).askForRuns(ids))
+  t.strictSame(
+    runs.map(({ state }) => state),
+    ['at-level', 'target-full', 'at-level', 'idle'],
+  )
+  t.strictSame(
+    containers.map((container) => container.progress()[0]!.state),
+    ['target-full', 'target-full', 'idle', 'idle'],
+    'programs get the states that the manual lists',
+  )
+  const causesAt = (leaveInStorage: number) =>
+    causesInSource(node, { items: ['*'], leaveInStorage }, anchor, { serverId: 'a', state: 'idle' })
+  t.strictSame([causesAt(95), causesAt(94)], [{ isAtLevel: true }, {}])
+})
+
+t.test('a server that has lost its majority says so of its transfers', async (t) => {
+  const { a, mesh } = await historyMesh(t)
+  mesh.crash('b')
+  await mesh.pass(20_000)
+  t.equal(outageOf(a), undefined)
+  mesh.crash('c')
+  await mesh.pass(20_000)
+  t.equal(outageOf(a), 'no-majority')
+})
+
+function oreChest(start: number, space: number): Container {
+  let held = start
+  const change = (amount: number) => {
+    held += amount
+    return Math.abs(amount)
+  }
+  return {
+    contents: () => (held > 0 ? [{ item: 'ore', amount: held }] : []),
+    insert: (_, most) => change(Math.min(most, space - held)),
+    extract: (_, most) => change(-Math.min(most, held)),
+  }
+}

@@ -60,6 +60,7 @@ public final class InventorySession implements AutoCloseable {
     private final ItemContainer inventory;
     private final Account account;
     private final OfferQueue offers = new OfferQueue();
+    private final StallReports stalls = new StallReports();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     /** Completes when a session that is being released has no move in flight. */
@@ -287,6 +288,10 @@ public final class InventorySession implements AutoCloseable {
 
     OfferQueue offers() {
         return offers;
+    }
+
+    StallReports stalls() {
+        return stalls;
     }
 
     boolean isReleased() {

@@ -10,7 +10,8 @@ import silomesh.InventorySession.Moved;
 
 /**
  * A container transfer whose container is the inventory of an {@link InventorySession}. The node applies its filter,
- * rate and stock levels. Call it about once a second while the chunk is loaded, once the last call has ended.
+ * rate and stock levels. Call it about once a second while the chunk is loaded, once the last call has ended. Go on
+ * while the container is empty or full, since the dashboard learns the transfer's state from these calls.
  */
 public final class SessionTransfer {
     private final InventorySession session;
@@ -53,7 +54,7 @@ public final class SessionTransfer {
         held.replaceAll((item, amount) -> Math.min(SessionStorage.requireLimit(amount), session.count(item)));
         held.values().removeIf(amount -> amount <= 0);
         if (held.isEmpty()) {
-            return CompletableFuture.completedFuture(0L);
+            return stalled("containerTransfers.preview", Json.fields("id", id, "stacks", List.of()));
         }
         return session.ask("containerTransfers.preview", Json.fields("id", id, "stacks", stacksOf(held)))
                 .thenApply(result -> amountsOf(held, result))
@@ -104,7 +105,9 @@ public final class SessionTransfer {
             long most = isAnyKind ? freeSpace : space.values().stream().reduce(0L, Math::max);
             // An earlier delivery that did not fit must not be followed by more.
             if (most == 0 || session.debts().values().stream().anyMatch(amount -> amount > 0)) {
-                return CompletableFuture.completedFuture(0L);
+                // No kind is listed as fitting, so nothing can move.
+                return stalled("containerTransfers.fetch",
+                        Json.fields("id", id, "amount", "1", "items", List.of(), "contents", stacksOf(held)));
             }
             Map<String, Object> operation = Json.fields(
                     "op", "containerTransfers.fetch",
@@ -117,6 +120,12 @@ public final class SessionTransfer {
                 return new Moved<>(moved == 0 ? Map.of() : Map.of(Item.fromJson(result.get("item")), moved), moved);
             });
         });
+    }
+
+    /** Moves nothing, and lets the node see why by a request that cannot move anything either. */
+    private CompletableFuture<Long> stalled(String operation, Map<String, Object> fields) {
+        session.stalls().add(id, () -> session.ask(operation, fields));
+        return CompletableFuture.completedFuture(0L);
     }
 
     private static List<Map<String, Object>> stacksOf(Map<Item, Long> amounts) {
