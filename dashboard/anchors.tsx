@@ -1,16 +1,24 @@
 import type { JSX } from 'preact'
-import { changeFilter, link, type Query, searchIn } from './address.js'
+import { useEffect, useState } from 'preact/hooks'
+import { changeFilter, exactFieldsIn, link, type Query, searchIn } from './address.js'
 import { type Given, usePoll } from './api.js'
-import { Pager, usePages } from './pages.js'
+import { emptyText, Pager, usePages } from './pages.js'
 import { Loaded, Name, Search, Table } from './parts.js'
 import { AnchorStorage, ContainerTransfers, positionText, Transfers } from './transfers.js'
 
 const FIELDS = { storage: 'Storage', world: 'World', position: 'Position' } as const
 
 export function AnchorsView({ place }: { readonly place: URLSearchParams }): JSX.Element {
-  const search = searchIn(place, [...Object.keys(FIELDS), 'anchor'])
+  const search = {
+    ...searchIn(place, ['storage', 'world', 'position', 'anchor']),
+    ...(exactFieldsIn(place).includes('storage') && {
+      exact_storage: true,
+      storage_world: place.get('storage_world'),
+    }),
+  }
   // A new question gets new tables, which show no answer to the old one.
   const key = JSON.stringify(search)
+  const [isRefused, setRefused] = useState(false)
   return (
     <>
       <section class="wide">
@@ -27,30 +35,43 @@ export function AnchorsView({ place }: { readonly place: URLSearchParams }): JSX
             </button>
           )}
         </div>
-        <Anchors key={key} search={search} />
+        <Anchors key={key} search={search} onRefusal={setRefused} />
       </section>
-      <section class="wide">
-        <h2>Transfers between anchors</h2>
-        <Transfers key={key} search={search} />
-      </section>
-      <section class="wide">
-        <h2>Transfers of containers</h2>
-        <ContainerTransfers key={key} search={search} />
-      </section>
+      {!isRefused && (
+        <>
+          <section class="wide">
+            <h2>Transfers between anchors</h2>
+            <Transfers key={key} search={search} />
+          </section>
+          <section class="wide">
+            <h2>Transfers of containers</h2>
+            <ContainerTransfers key={key} search={search} />
+          </section>
+        </>
+      )}
     </>
   )
 }
 
-function Anchors({ search }: { readonly search: Query }): JSX.Element {
+/** The tables of transfers make the same search, and would only repeat why the server has refused it. */
+function Anchors({
+  onRefusal,
+  search,
+}: {
+  readonly search: Query
+  readonly onRefusal: (isRefused: boolean) => void
+}): JSX.Element {
   const pages = usePages()
+  const polled = usePoll<Given<'anchors_page'>>('anchor-pages', { ...search, after: pages.after }, 2_000)
+  useEffect(() => onRefusal(polled.problem !== undefined && !polled.isSilent), [polled])
   return (
-    <Loaded polled={usePoll<Given<'anchors_page'>>('anchor-pages', { ...search, after: pages.after }, 2_000)}>
+    <Loaded polled={polled}>
       {({ anchors, next }) => (
         <>
           <Table
             label="Anchors"
             rows={anchors}
-            empty="There is no such anchor."
+            empty={emptyText(pages, 'There is no such anchor.')}
             columns={[
               ['Storage', (anchor) => <AnchorStorage anchor={anchor} />],
               ['World', ({ world }) => <Name text={world} />],

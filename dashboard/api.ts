@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Given } from '../dist/src/admin/routes.js'
 import { type Query, queryText } from './address.js'
-import { dropToken, keptToken, renewToken } from './token.js'
+import { currentToken, dropToken, renewToken } from './token.js'
 
 export type { Given }
 
 const ANSWER_MS = 8_000
 /** These routes may have to read whole ledgers, or all storages or anchors. */
-const LONG_READS = /^v1\/(ledger|player|supply|[a-z-]*(anchor|transfer)-pages)/
+const LONG_READS = /^v1\/(ledger|player|supply|storages\/[^/]*\?|[a-z-]*(anchor|transfer)-pages)/
 const LONG_ANSWER_MS = 120_000
 /** An answer is followed by a pause at least this many times as long, so that an open page costs a server little. */
 const REST = 5
@@ -58,7 +58,7 @@ export async function request<Answer>(
   url: string,
   ended = new AbortController().signal,
 ): Promise<Polled<Answer>> {
-  const token = keptToken()
+  const token = currentToken()
   try {
     const response = await fetch(url, {
       headers: { authorization: `Bearer ${token}` },
@@ -67,7 +67,11 @@ export async function request<Answer>(
         AbortSignal.timeout(LONG_READS.test(url) ? LONG_ANSWER_MS : ANSWER_MS),
       ]),
     })
-    if (response.status === 401) dropToken(token)
+    if (response.status === 401) {
+      dropToken(token)
+      // An old link has brought that token, and the one from before may still be good.
+      if (![null, token].includes(currentToken())) return await request(url, ended)
+    }
     if (response.ok) renewToken(token)
     const body = await response.json()
     return response.ok ? { answer: body } : { problem: body.message }

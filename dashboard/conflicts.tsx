@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { type Given, usePoll } from './api.js'
 import { Amount, ItemLink, ItemName } from './items.js'
-import { ActorLink, count, Loaded, Name, StorageLink, Table, time } from './parts.js'
+import { ActorLink, count, Loaded, Name, StorageLink, Table, Time } from './parts.js'
 
 type Cases = Given<'attention'>['conflicts']
 
@@ -72,7 +72,7 @@ function Withdrawals({
         rows={cases.entries}
         empty="None is open."
         columns={[
-          ['Made', ({ made_at_ms }) => time(made_at_ms)],
+          ['Made', ({ made_at_ms }) => <Time ms={made_at_ms} />],
           ['Who', ({ by }) => by && <ActorLink by={by} />],
           ['Amount', (row) => <Amount of={row} value={row.amount} />, 'number'],
           ['Item', (row) => <ItemLink of={row} />],

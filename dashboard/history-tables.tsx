@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact'
-import { link, type Query } from './address.js'
+import { exactly, link, type Query } from './address.js'
 import { type Given, usePoll } from './api.js'
 import { Amount, ItemLink, ItemName } from './items.js'
-import { Pager, usePages } from './pages.js'
+import { emptyText, Pager, usePages } from './pages.js'
 import {
   ActorLink,
   ActorLinks,
@@ -13,7 +13,7 @@ import {
   Player,
   StorageLink,
   Table,
-  time,
+  Time,
   Warnings,
 } from './parts.js'
 
@@ -22,18 +22,33 @@ type Line = Exclude<Entry, { type: 'gap' }>
 type Shortfall = NonNullable<Given<'ledger_mesh'>['shortfalls']>[number]
 type Sum = Given<'ledger_sums'>['sums'][number]
 
+interface HistorySearch {
+  readonly filter: Readonly<Record<string, string>>
+  /** The fields that hold an id, which matches letter for letter. */
+  readonly exact: readonly string[]
+}
+
 const PAGE = 50
-const ASKED = { loose: true, limit: PAGE, timeout_ms: 2_000 }
 const SHORTFALLS_SHOWN = 10
 const SUM_MS = 15_000
 const NOTHING =
   'No matching line on the servers that answered. Names must be complete. A storage needs its exact id, and its world unless it is shared.'
 
-export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Element {
+function queryOf({ exact, filter }: HistorySearch): Query {
+  return {
+    ...filter,
+    loose: true,
+    exact_by: exact.includes('by'),
+    exact_item: exact.includes('item'),
+    limit: PAGE,
+  }
+}
+
+export function HistoryLines({ search }: { readonly search: HistorySearch }): JSX.Element {
   const pages = usePages()
   const polled = usePoll<Given<'ledger_mesh'>>(
     'ledger/mesh',
-    { ...filter, ...ASKED, deals: true, before: pages.after },
+    { ...queryOf(search), timeout_ms: 2_000, deals: true, before: pages.after },
     3_000,
   )
   const ofLine = (cell: (line: Line) => ComponentChildren) => (entry: Entry) =>
@@ -43,12 +58,15 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
       {({ entries, next = null, shortfalls }) => (
         <>
           <Warnings texts={warningsOf(shortfalls)} />
+          {next === null && entries.every(({ type }) => type === 'gap') && (
+            <p class="dim">{pages.number > 1 ? 'There is no older line.' : NOTHING}</p>
+          )}
           <Table
             label="History"
             rows={entries.toReversed()}
-            empty={NOTHING}
+            empty=""
             columns={[
-              ['Time', ({ time_ms }) => time(time_ms)],
+              ['Time', ({ time_ms }) => <Time ms={time_ms} />],
               ['Server', ({ server_id }) => server_id],
               ['Who', ofLine(({ by }) => by !== null && <ActorLink by={by} />)],
               ['What', describeEntry],
@@ -66,26 +84,32 @@ export function HistoryLines({ filter }: { readonly filter: Query }): JSX.Elemen
 }
 
 export function HistorySums({
-  filter,
   groupBy,
+  order,
+  search,
 }: {
-  readonly filter: Query
+  readonly search: HistorySearch
+  readonly order: 'deposits' | 'withdrawals'
   readonly groupBy: string
 }): JSX.Element {
   const pages = usePages()
   const offset = Number(pages.after ?? 0)
   const polled = usePoll<Given<'ledger_sums'>>(
     'ledger/sums',
-    { ...filter, ...ASKED, timeout_ms: SUM_MS, group_by: groupBy.replace('by', 'player'), offset },
+    { ...queryOf(search), timeout_ms: SUM_MS, group_by: groupBy.replace('by', 'player'), order, offset },
     5_000,
   )
+  const { exact, filter } = search
   const linesOf = ({ by, item, storage, world }: Sum) =>
     link({
       view: 'history',
       ...filter,
-      item,
-      ...(by !== null && { by }),
-      ...(storage !== null && { storage, world }),
+      ...exactly({
+        ...Object.fromEntries(exact.map((field) => [field, filter[field]])),
+        item,
+        ...(by !== null && { by }),
+        ...(storage !== null && { storage, world }),
+      }),
     })
   const player: Column<Sum> = ['Who', ({ by }) => (by === null ? <Player by={by} /> : <ActorLink by={by} />)]
   const place: Column<Sum> = [
@@ -100,13 +124,14 @@ export function HistorySums({
           <Warnings
             texts={[
               ...warningsOf(shortfalls),
-              gaps > 0 && `The sums lack the lines in gaps of the ledgers, of which there are ${gaps}.`,
+              gaps > 0 &&
+                `The sums lack the lines in gaps of the ledgers, of which there are ${count(gaps)}.`,
             ]}
           />
           <Table
             label="Sums"
             rows={sums}
-            empty={NOTHING}
+            empty={emptyText(pages, NOTHING)}
             columns={[
               ...(groups.includes('by') ? [player] : []),
               ...(groups.includes('storage') ? [place] : []),
@@ -124,7 +149,10 @@ export function HistorySums({
             ]}
           />
           {total > PAGE && (
-            <p class="dim">There are {count(total)} sums, with the largest net deposit first.</p>
+            <p class="dim">
+              There are {count(total)} sums, with the largest net{' '}
+              {order === 'deposits' ? 'deposit' : 'withdrawal'} first.
+            </p>
           )}
           <Pager next={offset + PAGE < total ? String(offset + PAGE) : null} pages={pages} />
         </>

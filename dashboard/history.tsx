@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { changeFilter, searchIn } from './address.js'
+import { changeFilter, exactFieldsIn, searchIn } from './address.js'
 import { HistoryLines, HistorySums } from './history-tables.js'
 import { Choice, Search } from './parts.js'
 
@@ -14,12 +14,15 @@ const SHOWN = {
   storage: 'Sums by storage',
   'by,storage': 'Sums by player and storage',
 } as const
+const ORDERS = { deposits: 'Largest depositor first', withdrawals: 'Largest taker first' } as const
 
 export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX.Element {
   const filter = searchIn(place, Object.keys({ ...FIELDS, ...ENDS }))
+  const search = { filter, exact: exactFieldsIn(place) }
+  const order = place.get('order') === 'withdrawals' ? 'withdrawals' : 'deposits'
   const shown = Object.keys(SHOWN).find((name) => name === place.get('show')) ?? 'lines'
   // A new question gets a new table, which shows no answer to the old one.
-  const key = JSON.stringify([filter, shown])
+  const key = JSON.stringify([search, shown, order])
   return (
     <section class="wide">
       <h2>
@@ -30,6 +33,7 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
           <Search key={field} label={label} field={field} />
         ))}
         <Choice label="Show" options={SHOWN} value={shown} field="show" />
+        {shown !== 'lines' && <Choice label="Order" options={ORDERS} value={order} field="order" />}
       </div>
       <div class="controls">
         {Object.entries(ENDS).map(([field, label]) => (
@@ -56,9 +60,9 @@ export function HistoryView({ place }: { readonly place: URLSearchParams }): JSX
         ))}
       </div>
       {shown === 'lines' ? (
-        <HistoryLines key={key} filter={filter} />
+        <HistoryLines key={key} search={search} />
       ) : (
-        <HistorySums key={key} filter={filter} groupBy={shown} />
+        <HistorySums key={key} search={search} groupBy={shown} order={order} />
       )}
     </section>
   )

@@ -4,7 +4,7 @@ import { link, usePlace } from './address.js'
 import { AnchorsView } from './anchors.js'
 import { type Given, usePoll } from './api.js'
 import { ConflictsView } from './conflicts.js'
-import { keepFocusNearby } from './focus.js'
+import { followLinksToTop, keepFocusNearby } from './focus.js'
 import { HistoryView } from './history.js'
 import { Scales } from './items.js'
 import { OverviewView, type Sample } from './overview.js'
@@ -81,10 +81,6 @@ function Dashboard({ place }: { readonly place: URLSearchParams }): JSX.Element 
 
 takeToken()
 addEventListener('hashchange', takeToken)
-// A filter or a page leaves the reader's place alone, whereas a link leads to the top of its view.
-addEventListener('click', ({ ctrlKey, metaKey, shiftKey, target }) => {
-  const opensElsewhere = ctrlKey || metaKey || shiftKey
-  if (target instanceof Element && target.closest('a') && !opensElsewhere) scrollTo(0, 0)
-})
+followLinksToTop()
 keepFocusNearby()
 render(<App />, document.body)

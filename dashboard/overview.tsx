@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import type { Given } from './api.js'
 import { MixedUnits } from './items.js'
 import { fitsRing, MeshMap } from './mesh-map.js'
-import { Pager, pageOf, usePages } from './pages.js'
+import { emptyText, Pager, pageOf, usePages } from './pages.js'
 import { ActorLinks, count, Table } from './parts.js'
 import { RateChart } from './rate-chart.js'
 import { isTroubled, statusOf, toneOf } from './server-state.js'
@@ -54,7 +54,7 @@ export function OverviewView({
         <Table
           label="Servers"
           rows={listed.rows}
-          empty="No server has announced itself yet."
+          empty={emptyText(pages, 'No server has announced itself yet.')}
           columns={[
             [
               'Server',

@@ -35,6 +35,11 @@ export function pageOf<Row>(all: readonly Row[], { number }: Pages, size: number
   return { rows: all.slice(end - size, end), next: end < all.length ? String(end) : null }
 }
 
+/** What an empty table says. An old address may name a page that no longer exists, which does not mean that there are no rows. */
+export function emptyText({ number }: Pages, text: string): string {
+  return number > 1 ? 'This page lies past the last one.' : text
+}
+
 /** The buttons are never really disabled, because that would drop the keyboard's focus on the last page. */
 export function Pager(props: { readonly next: string | null; readonly pages: Pages }): JSX.Element | null {
   const { next } = props

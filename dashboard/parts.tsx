@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact'
-import { changeFilter, link, usePlace } from './address.js'
+import { changeFilter, exactFieldsIn, exactly, link, usePlace } from './address.js'
 import type { Polled } from './api.js'
 
 export const count = (value: string | number | bigint): string => BigInt(value).toLocaleString('en-US')
@@ -9,6 +9,11 @@ export function time(ms: number): string {
   const offsetMs = -new Date(ms).getTimezoneOffset() * 60_000
   const local = new Date(ms + offsetMs).toISOString().slice(0, 19).replace('T', ' ')
   return `${local} ${zoneOffset(ms)}`
+}
+
+/** A time in a table, which a long name in another column must not break up. */
+export function Time({ ms }: { readonly ms: number }): JSX.Element {
+  return <span class="whole">{time(ms)}</span>
 }
 
 /** The offset of the browser's zone at that time, like `-05:00`. */
@@ -21,12 +26,15 @@ export function zoneOffset(ms: number): string {
 // biome-ignore lint/complexity/useRegexLiterals: see above
 const EMOJI_OR_INVISIBLE = new RegExp('(\\p{RGI_Emoji})|[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]', 'gv')
 const PLAYER_PREFIX = 'player:'
+/** A word with more characters may be broken anywhere. */
+const LONG_WORD = 32
 
 /** Text that players have chosen. Invisible characters are spelt out, and its direction cannot affect its neighbours. */
 export function Name({ text }: { readonly text: string | null | undefined }): JSX.Element {
   const escaped = (found: string, emoji: string | undefined) =>
     emoji ?? `\\u{${found.codePointAt(0)!.toString(16)}}`
-  return <bdi>{text?.replace(EMOJI_OR_INVISIBLE, escaped)}</bdi>
+  const isLong = text?.split(' ').some((word) => word.length > LONG_WORD)
+  return <bdi class={isLong ? 'long' : undefined}>{text?.replace(EMOJI_OR_INVISIBLE, escaped)}</bdi>
 }
 
 /** Shows the commands in a message as code. */
@@ -54,7 +62,7 @@ export const playerIn = (name: string): string | undefined =>
 export function ActorLink({ by }: { readonly by: string }): JSX.Element {
   const player = playerIn(by)
   return (
-    <a href={link(player ? { view: 'player', player } : { view: 'history', by })}>
+    <a href={link(player ? { view: 'player', player } : { view: 'history', ...exactly({ by }) })}>
       <Name text={by} />
     </a>
   )
@@ -94,9 +102,9 @@ export function Table<Row>(props: {
   readonly rows: readonly Row[]
   readonly columns: readonly Column<Row>[]
   readonly empty: string
-}): JSX.Element {
+}): JSX.Element | null {
   const { columns, empty, label, rows } = props
-  if (rows.length === 0) return <p class="dim">{empty}</p>
+  if (rows.length === 0) return empty === '' ? null : <p class="dim">{empty}</p>
   return (
     <div class="scroll">
       <table aria-label={label} class={columns.length > PHONE_COLUMNS ? 'stacked' : undefined}>
@@ -127,13 +135,15 @@ export function Table<Row>(props: {
 
 export function Loaded<Answer>(props: {
   readonly polled: Polled<Answer>
+  /** Introduces the problem, if the server reports one. */
+  readonly failure?: string
   readonly children: (answer: Answer) => ComponentChildren
 }): JSX.Element {
-  const { answer, problem } = props.polled
+  const { answer, isSilent, problem } = props.polled
   if (answer !== undefined) return <>{props.children(answer)}</>
   return problem ? (
     <p class="failure">
-      <Message text={problem} />
+      <Message text={props.failure && !isSilent ? `${props.failure}: ${problem}` : problem} />
     </p>
   ) : (
     <p class="dim">Loading…</p>
@@ -142,12 +152,13 @@ export function Loaded<Answer>(props: {
 
 /** Edits one field of the address. */
 export function Search({ field, label }: { readonly field: string; readonly label: string }): JSX.Element {
+  const place = usePlace()
   return (
     <label>
-      {label}
+      {exactFieldsIn(place).includes(field) ? `${label} (exactly)` : label}
       <input
         type="search"
-        value={usePlace().get(field) ?? ''}
+        value={place.get(field) ?? ''}
         onInput={({ currentTarget }) => changeFilter({ [field]: currentTarget.value }, field)}
       />
     </label>

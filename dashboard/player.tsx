@@ -1,8 +1,8 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { link } from './address.js'
+import { exactly, link } from './address.js'
 import { type Given, usePoll } from './api.js'
-import { describeEntry } from './history-tables.js'
+import { describeEntry, HistoryLines } from './history-tables.js'
 import { Amount, ItemLink, ItemName } from './items.js'
 import {
   ActorLink,
@@ -12,7 +12,7 @@ import {
   playerIn,
   StorageLink,
   Table,
-  time,
+  Time,
   Warnings,
 } from './parts.js'
 
@@ -57,13 +57,14 @@ function PlayerForm({ player }: { readonly player: string }): JSX.Element {
 function PlayerPage({ player }: { readonly player: string }): JSX.Element {
   const polled = usePoll<Page>('player', { player, timeout_ms: 2_000 }, 5_000)
   const page = polled.answer
+  const by = `player:${player}`
   return (
     <>
       <section class="wide">
         <h2>
           <Name text={player} /> <span class="dim">{page && statusOf(page)}</span>
         </h2>
-        <Loaded polled={polled}>
+        <Loaded polled={polled} failure="The save cannot be shown">
           {({ awaited_servers: awaited, items, notes }) => (
             <>
               <Warnings
@@ -92,7 +93,22 @@ function PlayerPage({ player }: { readonly player: string }): JSX.Element {
         </section>
       )}
       {page && <EarlierSaves saves={page.earlier} />}
-      {page && <LatestMoves player={player} moves={movesAndDeals(page)} />}
+      {(page || polled.problem) && (
+        <section class="wide">
+          <h2>
+            Latest moves{' '}
+            <a class="dim" href={link({ view: 'history', ...exactly({ by }) })}>
+              history
+            </a>
+          </h2>
+          {/* The ledgers have the moves even if this server cannot read the save. */}
+          {page ? (
+            <LatestMoves moves={movesAndDeals(page)} />
+          ) : (
+            <HistoryLines search={{ filter: { by }, exact: ['by'] }} />
+          )}
+        </section>
+      )}
     </>
   )
 }
@@ -106,9 +122,9 @@ function EarlierSaves({ saves }: { readonly saves: readonly Earlier[] }): JSX.El
       <Table
         label="Earlier saves"
         rows={saves}
-        empty="There is none. A store keeps them with the option keepEarlier."
+        empty="The store has no earlier save of this player."
         columns={[
-          ['Time', ({ time_ms }) => time(time_ms)],
+          ['Time', ({ time_ms }) => <Time ms={time_ms} />],
           [
             'Kept',
             ({ kept_for, reason }) =>
@@ -151,30 +167,22 @@ function movesAndDeals({ deals = [], moves }: Page): Page['moves'] {
   return [...moves, ...deals].sort((left, right) => right.time_ms - left.time_ms)
 }
 
-function LatestMoves({ moves, player }: { readonly player: string } & Pick<Page, 'moves'>): JSX.Element {
+function LatestMoves({ moves }: Pick<Page, 'moves'>): JSX.Element {
   return (
-    <section class="wide">
-      <h2>
-        Latest moves{' '}
-        <a class="dim" href={link({ view: 'history', by: `player:${player}` })}>
-          history
-        </a>
-      </h2>
-      <Table
-        label="Latest moves"
-        rows={moves}
-        empty="The ledgers that answered have none."
-        columns={[
-          ['Time', ({ time_ms }) => time(time_ms)],
-          ['Server', ({ server_id }) => server_id],
-          ['What', (move) => describeEntry({ ...move, scopes: null })],
-          ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
-          ['Item', (move) => <ItemLink of={move} />],
-          ['Storage', (move) => move.storage !== '' && <StorageLink {...move} />],
-          ['Who', ({ by }) => by !== null && <ActorLink by={by} />],
-        ]}
-      />
-    </section>
+    <Table
+      label="Latest moves"
+      rows={moves}
+      empty="The ledgers that answered have none."
+      columns={[
+        ['Time', ({ time_ms }) => <Time ms={time_ms} />],
+        ['Server', ({ server_id }) => server_id],
+        ['What', (move) => describeEntry({ ...move, scopes: null })],
+        ['Amount', (move) => <Amount of={move} value={move.amount} />, 'number'],
+        ['Item', (move) => <ItemLink of={move} />],
+        ['Storage', (move) => move.storage !== '' && <StorageLink {...move} />],
+        ['Who', ({ by }) => by !== null && <ActorLink by={by} />],
+      ]}
+    />
   )
 }
 

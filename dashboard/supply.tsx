@@ -1,5 +1,5 @@
 import type { JSX } from 'preact'
-import { link, type Query, searchIn } from './address.js'
+import { exactly, link, type Query, searchIn } from './address.js'
 import { type Given, usePoll } from './api.js'
 import { Amount } from './items.js'
 import { Choice, count, Loaded, Name, Player, Search, StorageLink, Table, time, Warnings } from './parts.js'
@@ -46,7 +46,7 @@ function Supply({ period, query }: { readonly query: Query; readonly period: Per
     <a
       href={link({
         view: 'history',
-        by,
+        ...exactly({ by }),
         item,
         show: 'by,storage',
         since_ms: Date.now() - PERIODS_MS[period],
@@ -92,7 +92,7 @@ function Supply({ period, query }: { readonly query: Query; readonly period: Per
           <Table
             label="Supply"
             rows={items}
-            empty="There is no such item."
+            empty={query.item || query.search ? 'There is no such item.' : 'No storage holds an item yet.'}
             columns={[
               [
                 'Item',

@@ -9,7 +9,22 @@ const WANTED_KEY = 'silo-mesh view'
 /** An unused token is dropped, since another server or program may later answer at the same address, as through a forwarded port. */
 const KEPT_MS = 12 * 60 * 60 * 1000
 
-export function keptToken(): string | null {
+const REFUSED = 'This server has refused the token. It may be mistyped, revoked, or that of another server.'
+const TOKEN_IN_ADDRESS = /[#&?]token=([\w-]+)/
+/** Quotation marks or brackets may come along when a token is pasted. */
+const TOKEN_ALONE = /^[^\w-]*([\w-]+)[^\w-]*$/
+
+/** A token that this tab was given. It replaces the kept one only once the server has accepted it, since its link may be old. */
+let offered: string | null = null
+/** Whether the server has refused a token since it last accepted one. */
+let wasRefused = false
+
+/** The token that the next request carries. */
+export function currentToken(): string | null {
+  return offered ?? keptToken()
+}
+
+function keptToken(): string | null {
   const [untilMs, token] = localStorage.getItem(TOKEN_KEY)?.split(' ') ?? []
   if (token === undefined || !(Number(untilMs) > Date.now())) {
     localStorage.removeItem(TOKEN_KEY)
@@ -20,23 +35,28 @@ export function keptToken(): string | null {
 
 /** The server has accepted that token. */
 export function renewToken(accepted: string | null): void {
-  if (accepted !== null && keptToken() === accepted) store(accepted)
+  if (accepted === null || currentToken() !== accepted) return
+  localStorage.setItem(TOKEN_KEY, `${Date.now() + KEPT_MS} ${accepted}`)
+  offered = null
+  wasRefused = false
 }
 
-function store(token: string): void {
-  localStorage.setItem(TOKEN_KEY, `${Date.now() + KEPT_MS} ${token}`)
+function offerToken(token: string): void {
+  offered = token
+  announceChange()
 }
 
-function keepToken(token: string | null): void {
-  if (token === null) localStorage.removeItem(TOKEN_KEY)
-  else store(token)
-  // Only the other tabs get this event from the browser.
+/** Only the other tabs get this event from the browser. */
+function announceChange(): void {
   dispatchEvent(new Event('storage'))
 }
 
 /** The server has refused that token. Another tab may have brought a newer one meanwhile. */
 export function dropToken(refused: string | null): void {
-  if (keptToken() === refused) keepToken(null)
+  if (offered === refused) offered = null
+  if (keptToken() === refused) localStorage.removeItem(TOKEN_KEY)
+  if (refused !== null) wasRefused = true
+  announceChange()
 }
 
 /** The token comes in the fragment, which no request carries, and leaves the address at once. */
@@ -47,13 +67,15 @@ export function takeToken(): void {
   place.delete('token')
   const view = place.size > 0 ? `#${place}` : sessionStorage.getItem(WANTED_KEY)
   history.replaceState(null, '', view || location.pathname)
-  keepToken(given)
+  const [, token] = TOKEN_ALONE.exec(given) ?? []
+  if (token) offerToken(token)
+  else dropToken(given)
 }
 
 export function useHasToken(): boolean {
-  const [hasToken, setHasToken] = useState(keptToken() !== null)
+  const [hasToken, setHasToken] = useState(currentToken() !== null)
   useEffect(() => {
-    const follow = () => setHasToken(keptToken() !== null)
+    const follow = () => setHasToken(currentToken() !== null)
     follow()
     addEventListener('storage', follow)
     return () => removeEventListener('storage', follow)
@@ -67,10 +89,12 @@ export function useHasToken(): boolean {
 
 export function TokenForm(): JSX.Element {
   const [typed, setTyped] = useState('')
+  const [problem, setProblem] = useState(wasRefused ? REFUSED : undefined)
   const submit = (event: Event) => {
     event.preventDefault()
-    const [token] = /[\w-]+$/.exec(typed.trim()) ?? []
-    if (token) keepToken(token)
+    const [, token] = TOKEN_IN_ADDRESS.exec(typed) ?? TOKEN_ALONE.exec(typed) ?? []
+    if (token) offerToken(token)
+    else setProblem('That is neither a token nor an address with one.')
   }
   return (
     <>
@@ -95,6 +119,11 @@ export function TokenForm(): JSX.Element {
             </label>
             <button type="submit">Open</button>
           </form>
+          {problem && (
+            <p class="failure" role="alert">
+              {problem}
+            </p>
+          )}
         </section>
       </main>
     </>

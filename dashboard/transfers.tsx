@@ -2,9 +2,9 @@ import type { JSX } from 'preact'
 import { link, type Query } from './address.js'
 import { type Given, usePoll } from './api.js'
 import { ItemName, MixedUnits } from './items.js'
-import { Pager, usePages } from './pages.js'
+import { emptyText, Pager, usePages } from './pages.js'
 import { count, Loaded, Name, StorageLink, Table } from './parts.js'
-import { type Described, describeState, describeTransfer, describeUnattached } from './transfer-states.js'
+import { type Described, describeContainer, describeTransfer } from './transfer-states.js'
 
 type Anchor = Given<'anchors_page'>['anchors'][number]
 type ContainerPage = Given<'container_transfers_page'>
@@ -32,11 +32,12 @@ export function Transfers({ search }: { readonly search: Query }): JSX.Element {
           <Table
             label="Transfers"
             rows={transfers}
-            empty="There is no such transfer."
+            empty={emptyText(pages, 'There is no such transfer.')}
             columns={[
               ['From', ({ from_anchor }) => <End anchor={from_anchor} />],
               ['To', ({ to_anchor }) => <End anchor={to_anchor} />],
               ['Items', ({ items }) => (items.length === 0 ? 'all' : <Items items={items} />)],
+              ['Limits', (transfer) => <Limits {...transfer} />],
               ['Runs on', ({ owner }) => owner ?? 'no server'],
               ['State', (transfer) => <State {...describeTransfer(transfer, unheard)} />],
               ['Moved there', ({ moved }) => moved !== null && count(moved), 'number'],
@@ -66,21 +67,19 @@ export function ContainerTransfers({ search }: { readonly search: Query }): JSX.
           <Table
             label="Containers"
             rows={transfers}
-            empty="There is no such transfer."
+            empty={emptyText(pages, 'There is no such transfer.')}
             columns={[
               ['From', end('input')],
               ['To', end('output')],
               ['Items', (transfer) => <Filter {...transfer} />],
+              ['Limits', (transfer) => <Limits {...transfer} />],
               ['Runs on', ({ runs }) => runs.map(({ server_id }) => server_id).join(', ')],
               [
                 'State',
-                ({ enabled, runs }) => {
-                  if (!enabled) return <State {...describeState('disabled')} />
-                  if (runs.length === 0) return <State {...describeUnattached(unheard)} />
-                  return runs.map((run) => (
-                    <State key={run.server_id} {...describeState(run.state, run.error)} />
-                  ))
-                },
+                (transfer) =>
+                  describeContainer(transfer, unheard).map((state, index) => (
+                    <State key={index} {...state} />
+                  )),
               ],
               ['Moved there', ({ runs }) => runs.map(({ moved }) => count(moved)).join(' + '), 'number'],
             ]}
@@ -145,6 +144,21 @@ function Items({ items }: { readonly items: readonly string[] }): JSX.Element {
         </div>
       ))}
     </>
+  )
+}
+
+function Limits(transfer: {
+  readonly rate: number
+  readonly keep_in_container?: number | null | undefined
+  readonly leave_in_storage?: number | null | undefined
+}): JSX.Element {
+  const { keep_in_container: keep = null, leave_in_storage: leave = null, rate } = transfer
+  return (
+    <div>
+      <div class="whole">{count(rate)} a second</div>
+      {keep !== null && <div class="dim">keeps {count(keep)} in the container</div>}
+      {leave !== null && <div class="dim">leaves {count(leave)} in the storage</div>}
+    </div>
   )
 }
 

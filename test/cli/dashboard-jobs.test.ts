@@ -172,7 +172,10 @@ t.test('an owner finds an anchor, and sees why its transfers do not run', IN_BRO
   await picture('anchors-phone')
 
   await host!.node.stop()
-  await row('Containers', new RegExp(`200, 64, -3.*no server that answers; ${hostId} is stopped`))
+  await row(
+    'Containers',
+    new RegExp(`200, 64, -3.*paused: no game has attached its container; ${hostId} is stopped`),
+  )
   t.strictSame(complaints, [])
 })
 
