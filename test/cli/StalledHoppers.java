@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -24,14 +25,14 @@ public final class StalledHoppers {
 
     private static final class Block implements Inventory {
         private final Map<Item, Long> items = new HashMap<>();
-        private final String transfer;
+        private final UUID transfer;
         private final boolean isInput;
         private final long size;
         private final InventorySession session;
         private CompletableFuture<?> move = CompletableFuture.completedFuture(null);
 
         Block(SiloMeshClient mesh, String[] words) {
-            transfer = words[0];
+            transfer = UUID.fromString(words[0]);
             isInput = words[1].equals("input");
             size = Long.parseLong(words[3]);
             items.put(ORE, Long.parseLong(words[2]));

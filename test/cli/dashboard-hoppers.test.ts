@@ -129,7 +129,8 @@ t.test('a transfer that has lost its majority is shown as stopped', IN_BROWSER, 
     ['a', 'b', 'c'].filter((server) => server !== owner.node.identity.serverId),
   )
   await row('Transfers', 'stopped: there is no majority')
-  await page.locator('#verdict').getByText('transfers between anchors stop').waitFor()
   await picture('no-majority')
+  await open('Overview')
+  await page.locator('#verdict').getByText('transfers between anchors stop').waitFor()
   t.match((await owner.run(['transfer', 'list'])).stdout, /stopped: there is no majority/)
 })
