@@ -70,7 +70,7 @@ export function describeContainer(transfer: ContainerTransfer, unheard: Unheard)
   const { anchor, enabled, runs, unhosted_world: world } = transfer
   if (!enabled) return [describeRun({ state: 'disabled' })]
   if (anchor === null) return [describeRun({ state: 'no-anchor' })]
-  if (world !== null) return [describeUnhosted(world)]
+  if (world !== null && runs.every(({ state }) => state === 'no-host')) return [describeUnhosted(world)]
   if (runs.length === 0) return [describeUnattached(unheard)]
   return runs.map((run) =>
     run.state === 'no-host'

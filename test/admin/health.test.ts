@@ -129,7 +129,13 @@ const CASES: [given: Record<string, unknown>, found: string][] = [
   [{ saves: { worst: { scope: 'player:ann', unsavedMs: 60_000 } } }, ''],
   [{ saves: { worst: { scope: 'player:ann', unsavedMs: 3_600_000 } } }, 'warning saves'],
   [
-    { saves: { worst: { scope: 'player:ann', unsavedMs: 3_000, problem: 'the store is down' } } },
+    {
+      saves: {
+        failing: 1,
+        sessions: 1,
+        worst: { scope: 'player:ann', unsavedMs: 3_000, problem: 'the store is down' },
+      },
+    },
     'warning saves',
   ],
   [{ duplicates: 1 }, 'warning duplicates'],
@@ -278,8 +284,8 @@ t.test('a recovery that locks no item still names the absent server that it wait
 t.test('advice calls an absence a stop only if it knows that, and a retired server gives none', async (t) => {
   const messagesOf = (given: Record<string, unknown>) =>
     advise(facts({ raft: undefined, ...given })).map(({ message }) => message)
-  const b = { status: 'unknown', outOfReach: 5n }
-  t.strictSame(messagesOf({ b }), ['the absence of b has put 5 items out of reach'])
+  const b = { status: 'unknown', outOfReach: 5_000n }
+  t.strictSame(messagesOf({ b }), ['the absence of b has put 5,000 items out of reach'])
   t.strictSame(messagesOf({ b, isRetired: true }), [])
 })
 

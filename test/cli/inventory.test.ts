@@ -294,7 +294,7 @@ t.test('doctor, the audit, a backup and an export count items in transit', async
   for (const command of ['doctor', 'audit'])
     t.match(await b.run([command]), { stdout: /^5 items are in transit/m }, command)
   t.match(await b.run(['backup', 'create', t.testdir()]), { stdout: /1 items in .*, and 5 in transit/ })
-  t.match(await b.run(['storage', 'list']), { stderr: /not included.*the worlds a, c/ })
+  t.match(await b.run(['storage', 'list']), { stderr: /not included.*the worlds a \(on a\), c \(on c\)/ })
   const exported = async ({ run }: typeof a) => {
     const { stderr, stdout } = await run(['storage', 'export', '--format', 'jsonl'])
     return [stdout.match(/(?<="quantity":")\d+/g), /5 items in transit/.test(stderr)]

@@ -25,8 +25,8 @@ interface CreateOptions extends TimedOptions {
 
 const MAX_RATE = 1_000_000_000
 const OUTAGES = {
-  'no-majority': 'stopped: there is no majority',
-  'no-backend': 'stopped: the backend is away',
+  'no-majority': 'stopped: there is no majority, as this server sees it',
+  'no-backend': 'stopped: the backend is away, as this server sees it',
 } as const
 
 export function addTransfer(program: Command, context: CommandContext): void {
