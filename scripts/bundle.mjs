@@ -33,7 +33,7 @@ await build({
   preserveEntrySignatures: 'strict',
   // The bundle must do exactly what the modules do, since most tests run those.
   treeshake: false,
-  plugins: [keepModuleUrls()],
+  plugins: [keepModuleUrls(), keepOneLoader()],
   onLog(level, log, report) {
     report(level === 'warn' ? 'error' : level, log)
   },
@@ -68,5 +68,23 @@ function keepModuleUrls() {
       const toBundle = posix.relative(posix.dirname(fileName), '.') || '.'
       return code.replace(placeholder, (_, path) => `new URL("${toBundle}/${path}", import.meta.url).href`)
     },
+  }
+}
+
+/**
+ * Has each file load the others lazily with the loader that has loaded itself. For a CommonJS project, tsx and similar tools
+ * compile the package to CommonJS but leave `import()` as it is, which would load a second copy of every class and registry.
+ */
+function keepOneLoader() {
+  // `node --eval` and the REPL have a global `require`, which ES modules see too.
+  const isCommonJs = 'typeof require === "function" && require !== globalThis.require'
+  return {
+    name: 'keep-one-loader',
+    renderChunk: (code) =>
+      code.replace(
+        /\bimport\(("\.[^"]+")\)/g,
+        (lazyImport, path) =>
+          `(${isCommonJs} ? Promise.resolve().then(() => require(${path})) : ${lazyImport})`,
+      ),
   }
 }

@@ -87,6 +87,11 @@ export function longRun(seed: number): readonly Part[] {
       needs: ['openssl', 'wine'],
       steps: [
         tests('the installed package on Bun, Deno, Yarn and Wine', 2400, 'test/package/platforms.test.ts'),
+        tests(
+          'the installed package from CommonJS and ES modules',
+          900,
+          'test/package/module-systems.test.ts',
+        ),
         ...OTHER_NODES.flatMap((version) => stepsOnNode(version, seed)),
       ],
     },

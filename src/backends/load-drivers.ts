@@ -1,6 +1,8 @@
 import { ConfigError } from '../base/model/errors.js'
 import { type DriverName, TESTED_DRIVERS, warnIfUntested } from '../platform/driver-versions.js'
 
+/** The codes of `import`, and of `require` where a tool has compiled this package to CommonJS. */
+const NOT_FOUND: ReadonlySet<unknown> = new Set(['ERR_MODULE_NOT_FOUND', 'MODULE_NOT_FOUND'])
 /** How Node refuses a named import that an ES module or a CommonJS module lacks. */
 const MISSING_EXPORT =
   /module '(?<from>.+?)' does not provide an export named '(?<name>\w+)'|Named export '(?<named>\w+)' not found. The requested module '(?<of>.+?)'/
@@ -19,8 +21,7 @@ export async function withDrivers<Module>(
   try {
     return await load()
   } catch (error) {
-    if ((error as { code?: unknown }).code === 'ERR_MODULE_NOT_FOUND')
-      throw new ConfigError(missing, { cause: error })
+    if (NOT_FOUND.has((error as { code?: unknown }).code)) throw new ConfigError(missing, { cause: error })
     const { from, name, named, of } = MISSING_EXPORT.exec(String(error))?.groups ?? {}
     const driver = drivers.find((each) => each === (from ?? of))
     throw driver ? lacking(driver, name ?? named!) : error

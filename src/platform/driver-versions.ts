@@ -2,10 +2,8 @@
  * npm enforces the range of an optional peer even if that is never loaded, so `package.json` accepts every version of a
  * driver. The version is looked at here, once the driver is used.
  */
-import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { isOlderVersion } from '../base/util/older-version.js'
+import { installedPackage } from './installed-package.js'
 
 /** `test/package/drivers.test.ts` installs and tests these, except `better-sqlite3`, which takes minutes to compile. */
 export const TESTED_DRIVERS = {
@@ -26,7 +24,7 @@ const checked = new Set<DriverName>()
 export function warnIfUntested(name: DriverName): void {
   if (checked.has(name)) return
   checked.add(name)
-  const version = installedVersion(name)
+  const version = installedPackage(name, import.meta.url)?.version
   if (version === undefined) return
   const { newest, oldest } = TESTED_DRIVERS[name]
   const withoutPatch = version.split('.', 2).join('.')
@@ -35,20 +33,4 @@ export function warnIfUntested(name: DriverName): void {
       `silo-mesh is tested with ${name} ${oldest === newest ? newest : `${oldest} to ${newest}`}, and this program has ${version}. If the driver fails, try: npm install ${name}@${newest}`,
       'SiloMeshWarning',
     )
-}
-
-/** Most drivers do not export their manifest. Undefined if it is not found, as when the game has bundled its driver. */
-function installedVersion(name: DriverName): string | undefined {
-  try {
-    let path = fileURLToPath(import.meta.resolve(name))
-    while (dirname(path) !== path) {
-      path = dirname(path)
-      const file = join(path, 'package.json')
-      const manifest = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {}
-      if (manifest.name === name) return manifest.version
-    }
-  } catch {
-    // Only a warning depends on the version.
-  }
-  return undefined
 }

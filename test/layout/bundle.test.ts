@@ -97,3 +97,18 @@ t.test('threads and processes that are started by their path are in the bundle',
     [],
   )
 })
+
+t.test('no file loads another with import() once a tool has compiled it to CommonJS', async (t) => {
+  const lazy = nonEmpty(files.flatMap((file) => matches(file, /^(.*\bimport\(["'`]\..*)$/gm)))
+  t.same(
+    lazy.filter((line) => !/require\(("[^"]+")\)\) : import\(\1\)/.test(line)),
+    [],
+  )
+})
+
+t.test('no file uses import.meta.resolve, which is missing in CommonJS', async (t) => {
+  t.same(
+    nonEmpty(files).filter((file) => matches(file, /(import\.meta\.resolve\()/g).length > 0),
+    [],
+  )
+})

@@ -9,9 +9,9 @@ const STYLE = 'text/css; charset=utf-8'
 const FILES: Readonly<Record<string, readonly [specifier: string, type: string]>> = {
   '/': [new URL('dashboard/index.html', ROOT).href, 'text/html; charset=utf-8'],
   '/page/style.css': [new URL('dashboard/style.css', ROOT).href, STYLE],
-  '/lib/preact.js': ['preact', SCRIPT],
-  '/lib/hooks.js': ['preact/hooks', SCRIPT],
-  '/lib/jsx-runtime.js': ['preact/jsx-runtime', SCRIPT],
+  '/lib/preact.js': ['preact/dist/preact.mjs', SCRIPT],
+  '/lib/hooks.js': ['preact/hooks/dist/hooks.mjs', SCRIPT],
+  '/lib/jsx-runtime.js': ['preact/jsx-runtime/dist/jsxRuntime.mjs', SCRIPT],
   '/lib/uplot.js': ['uplot/dist/uPlot.esm.js', SCRIPT],
   '/lib/uplot.css': ['uplot/dist/uPlot.min.css', STYLE],
 }

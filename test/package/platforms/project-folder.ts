@@ -1,11 +1,20 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { removeUnlessFailed } from '../../evidence.js'
 import { signalGroup } from '../signal-group.js'
+
+export const NPM_INSTALL = [
+  'npm',
+  'install',
+  '--ignore-scripts',
+  '--prefer-offline',
+  '--no-audit',
+  '--no-fund',
+]
 
 export type Variables = Readonly<Record<string, string>>
 
@@ -36,6 +45,10 @@ export class ProjectFolder {
 
   write(name: string, content: string | Uint8Array): void {
     writeFileSync(join(this.path, name), content, { mode: 0o600 })
+  }
+
+  remove(name: string): void {
+    rmSync(join(this.path, name), { recursive: true, force: true })
   }
 
   /** The output goes to files, because Wine's services would inherit pipes and keep them open. */

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { programIn } from '../../project.js'
-import type { ProjectFolder } from './project-folder.js'
+import { NPM_INSTALL, type ProjectFolder } from './project-folder.js'
 
 export interface Launchers {
   /** What stands in the place of `node`. */
@@ -22,8 +22,6 @@ export interface Runtime {
   readonly lacksLocks?: boolean
   install(project: ProjectFolder, archive: string, t: Test): Promise<Launchers>
 }
-
-const NPM_INSTALL = ['npm', 'install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
 
 function launchersOf(...node: string[]): Launchers {
   return { node, siloMesh: [...node, 'node_modules/silo-mesh/bin/silo-mesh.js'] }
