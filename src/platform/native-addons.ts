@@ -1,6 +1,7 @@
 import fs from 'node:fs'
 import type SecretStream from '@hyperswarm/secret-stream'
 import { ConfigError } from '../base/model/errors.js'
+import { requireLoadableAddons } from './crashing-addons.js'
 
 /** What needs each addon, and on which kinds of Linux it loads. */
 const ADDONS = {
@@ -15,13 +16,18 @@ const ADDONS = {
   },
 } as const
 
+let loaded: typeof SecretStream | undefined
+
 /**
  * Loads the encryption of links on first use, because its addon does not exist for every platform and importing
  * silo-mesh must never fail. @throws ConfigError
  */
 export async function loadSecretStream(): Promise<typeof SecretStream> {
+  if (loaded) return loaded
+  requireLoadableAddons(['@hyperswarm/secret-stream'])
   try {
-    return (await import('@hyperswarm/secret-stream')).default
+    loaded = (await import('@hyperswarm/secret-stream')).default
+    return loaded
   } catch (error) {
     throw unsupportedPlatform('sodium-native', error)
   }
