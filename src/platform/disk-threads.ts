@@ -6,18 +6,28 @@ const MAX_THREADS = 4
 interface Waiter {
   readonly only: DiskThread | undefined
   resolve(thread: DiskThread): void
-  reject(error: unknown): void
 }
 
 /** Lends threads for calls of the file system, in the order of asking. It starts a further one only when all are busy. */
 export class DiskThreads {
-  readonly #idle: DiskThread[] = []
+  readonly #idle: DiskThread[]
   /** Each is a call whose caller waits, so the callers' own limits bound this. */
   readonly #waiting: Waiter[] = []
-  #count = 0
+  #count = 1
   #isStarting = false
   /** The thread that has opened each file. A worker closes its files when it ends, so it must know which are closed already. */
   readonly #openers = new Map<number, DiskThread>()
+
+  private constructor(first: DiskThread) {
+    this.#idle = [first]
+  }
+
+  /** Rejects if not even one thread starts, as in a host that forbids workers. */
+  static async start(): Promise<DiskThreads> {
+    const first = new DiskThread()
+    await first.started
+    return new DiskThreads(first)
+  }
 
   open(path: string, flags: number, mode: number | undefined): Promise<number> {
     return this.run(async (thread) => {
@@ -45,8 +55,8 @@ export class DiskThreads {
   #borrow(only: DiskThread | undefined): DiskThread | Promise<DiskThread> {
     const at = this.#idle.findLastIndex((thread) => (only ?? thread) === thread)
     if (at >= 0) return this.#idle.splice(at, 1)[0]!
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ only, resolve, reject })
+    return new Promise((resolve) => {
+      this.#waiting.push({ only, resolve })
       this.#grow()
     })
   }
@@ -71,10 +81,9 @@ export class DiskThreads {
       this.#isStarting = false
       this.#lend(thread)
       this.#grow()
-    } catch (error) {
-      this.#isStarting = false
+    } catch {
       // A process that is short of descriptors or memory goes on with the threads that it has.
-      if (this.#count === 0) for (const waiter of this.#waiting.splice(0)) waiter.reject(error)
+      this.#isStarting = false
     }
   }
 }

@@ -43,8 +43,29 @@ export const onSharedThreads: FileCalls = {
   statfs: (path) => fs.promises.statfs(path),
 }
 
-/** On threads that only data directories use, so that a hung disk leaves the shared ones alone. */
-export const onOwnThreads: FileCalls = NEEDS_DISK_THREADS ? callsOn(new DiskThreads()) : onSharedThreads
+let ofDataDirectories: Promise<FileCalls> | undefined
+
+/**
+ * Resolves to calls on threads that only data directories use, so that a hung disk leaves the shared ones alone. A process
+ * that can start no thread uses the shared ones.
+ */
+export function dataDirectoryCalls(): Promise<FileCalls> {
+  ofDataDirectories ??= chooseThreads()
+  return ofDataDirectories
+}
+
+async function chooseThreads(): Promise<FileCalls> {
+  if (!NEEDS_DISK_THREADS) return onSharedThreads
+  try {
+    return callsOn(await DiskThreads.start())
+  } catch (error) {
+    process.emitWarning(
+      `This process cannot start a worker thread (${String(error)}), so a hung disk under the data directory would also hold up its other files and its name lookups. To prevent that, let the host allow worker threads, as --allow-worker does in Node's permission model.`,
+      { type: 'SiloMeshWarning', code: 'SILO_MESH_NO_WORKER_THREADS' },
+    )
+    return onSharedThreads
+  }
+}
 
 function callsOn(threads: DiskThreads): FileCalls {
   return {

@@ -93,7 +93,7 @@ export function queueStandardError(logger: Logger): void {
   // After a plain stat of a pipe, imports would not follow the symbolic links of pnpm (nodejs/node#51142).
   if (ofProcess || fd === undefined || !fstatSync(fd, { bigint: true }).isFile()) return
   // The log shares no thread with the data directory, whose hang it has to report.
-  const thread = NEEDS_DISK_THREADS ? new DiskThread() : undefined
+  const thread = threadOfLog(logger)
   thread?.started.catch((error: unknown) => {
     ofProcess?.flush()
     ofProcess = undefined
@@ -115,4 +115,17 @@ export function queueStandardError(logger: Logger): void {
     log.exit()
   })
   ofProcess = log
+}
+
+/** Undefined where the log uses the threads that the whole process shares. */
+function threadOfLog(logger: Logger): DiskThread | undefined {
+  try {
+    return NEEDS_DISK_THREADS ? new DiskThread() : undefined
+  } catch (error) {
+    logger.warn(
+      { error },
+      'this process cannot start a worker thread, so the log shares the threads of Node.js',
+    )
+    return undefined
+  }
 }

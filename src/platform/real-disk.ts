@@ -12,7 +12,7 @@ import { acquireDirectoryLock } from './directory-lock.js'
 import { placeOfDirectory } from './directory-place.js'
 import { attempt, toDiskError } from './disk-errors.js'
 import { diskSpace } from './disk-space.js'
-import { type FileCalls, onOwnThreads, onSharedThreads } from './file-calls.js'
+import { dataDirectoryCalls, type FileCalls, onSharedThreads } from './file-calls.js'
 import { isOpenToOthers } from './file-mode.js'
 import { despiteScanners } from './held-files.js'
 import { RealAppendFile } from './real-append-file.js'
@@ -97,8 +97,8 @@ class RealDisk implements Disk {
   }
 
   /** Whoever locks a directory runs a server in it, which must outlast a hang of that disk. */
-  lock(path: string): Promise<DiskLock> {
-    this.calls = onOwnThreads
+  async lock(path: string): Promise<DiskLock> {
+    this.calls = await dataDirectoryCalls()
     return acquireDirectoryLock(path)
   }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import fs from 'node:fs'
 import { machineId } from './directory-place.js'
-import { onOwnThreads } from './file-calls.js'
+import { dataDirectoryCalls } from './file-calls.js'
 
 const RUN_FILE = /^run-[0-9a-f]{16}$/
 const MAX_TEXT_BYTES = 200
@@ -59,14 +59,15 @@ export class RunFile {
 
   /** Checks by opening the file, which network file systems answer from their server instead of a cache. */
   private async opens(): Promise<boolean> {
+    const calls = await dataDirectoryCalls()
     try {
-      const descriptor = await onOwnThreads.open(this.path, fs.constants.O_RDONLY)
-      onOwnThreads.close(descriptor).catch(() => undefined)
+      const descriptor = await calls.open(this.path, fs.constants.O_RDONLY)
+      calls.close(descriptor).catch(() => undefined)
       return true
     } catch (error) {
       if (isGone(error as NodeJS.ErrnoException)) return false
       // The process may be out of descriptors, and this call needs none.
-      return onOwnThreads.access(this.path).then(
+      return calls.access(this.path).then(
         () => true,
         (error: NodeJS.ErrnoException) => !isGone(error),
       )

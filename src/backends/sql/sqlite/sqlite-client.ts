@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads'
+import { ConfigError } from '../../../base/model/errors.js'
 import { detached, type SqliteAnswer, type SqliteCall } from './sqlite-calls.js'
 import { errorFrom } from './sqlite-errors.js'
 
@@ -13,7 +14,7 @@ export class SqliteClient {
   private readonly calls = new Map<number, Waiting>()
   /** One for each session, removed with it. */
   private readonly listeners = new Map<number, () => void>()
-  private readonly worker = new Worker(new URL('./sqlite-thread.js', import.meta.url))
+  private readonly worker = startThread()
   private lastId = 0
   private failure: Error | undefined
 
@@ -72,3 +73,15 @@ export class SqliteClient {
 }
 
 let running: SqliteClient | undefined
+
+/** @throws ConfigError */
+function startThread(): Worker {
+  try {
+    return new Worker(new URL('./sqlite-thread.js', import.meta.url))
+  } catch (cause) {
+    throw new ConfigError(
+      `SqliteBackend: this process cannot start the worker thread in which SQLite runs (${String(cause)}). Let the host allow worker threads, or use another backend`,
+      { cause },
+    )
+  }
+}
