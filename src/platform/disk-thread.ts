@@ -44,6 +44,8 @@ const PROGRAM = `const { parentPort, workerData } = require('node:worker_threads
  * Node.js shares among all files and name lookups of the process, and keep it for as long as its disk hangs.
  */
 export class DiskThread {
+  /** The threads that have a call. Each is removed with its answer. */
+  static readonly #busy = new Set<DiskThread>()
   /** Settles once the thread has started. A call may come earlier. */
   readonly started: Promise<void>
   /** Set once the thread has ended. Each call then fails with it, as on a failed disk. */
@@ -76,12 +78,17 @@ export class DiskThread {
     })
   }
 
+  static get isAnyBusy(): boolean {
+    return DiskThread.#busy.size > 0
+  }
+
   call<Result>(name: SyncName, ...args: readonly unknown[]): Promise<Result> {
     if (this.#failure) return Promise.reject(this.#failure)
     return new Promise((resolve, reject) => {
       Atomics.store(this.#isBusy, 0, 1)
       this.#worker.postMessage({ name, args } satisfies Request)
       this.#pending = { resolve, reject }
+      DiskThread.#busy.add(this)
       this.#worker.ref()
     })
   }
@@ -113,6 +120,7 @@ export class DiskThread {
   #settle({ error, fields, result }: Answer): void {
     const pending = this.#pending
     this.#pending = undefined
+    DiskThread.#busy.delete(this)
     this.#worker.unref()
     if (error) pending?.reject(Object.assign(error, fields))
     else pending?.resolve(result)

@@ -7,9 +7,8 @@ import { serverAccess } from '../node/access/server.js'
 import { HungStopError } from '../node/lifecycle/hung-stop.js'
 import type { StopReport } from '../node/lifecycle/shut-down.js'
 import { MeshNode } from '../node/mesh-node.js'
-import { exitProcess, processContext } from '../terminal/context.js'
+import { type CommandContext, exitProcess, processContext } from '../terminal/context.js'
 import { loggerFromVariables } from '../terminal/logs.js'
-import { killProcess } from '../terminal/signals.js'
 import { GameServer } from './game-server.js'
 import { storesIn } from './open-stores.js'
 import { openPlace } from './places/open-place.js'
@@ -81,7 +80,7 @@ export async function startServer<Player, Chunk = never>(
         {},
         "this server has voted in the Raft group, and gives its vote up because it has no kind and another is named a keeper. To keep the vote, give it the kind 'keeper' or the role 'voter'",
       )
-    supervision = supervise(server, exit)
+    supervision = supervise(server, exit, context)
     const { stopAndExit } = supervision
     server.node.on('stopped', () => interruption?.release())
     if (control !== false) {
@@ -131,7 +130,11 @@ interface Supervision {
 }
 
 /** Ends the process after a retirement, and whenever it is asked to. */
-function supervise(server: GameServer<unknown, unknown>, exit: (code: number) => unknown): Supervision {
+function supervise(
+  server: GameServer<unknown, unknown>,
+  exit: (code: number) => unknown,
+  { killProcess }: CommandContext,
+): Supervision {
   const { alert, config, environment, isStopping, retired } = serverAccess(server.node)
   let exiting: Promise<void> | undefined
   const stopAndExit = async (codeOf: (report: StopReport | undefined) => number) => {
@@ -144,7 +147,7 @@ function supervise(server: GameServer<unknown, unknown>, exit: (code: number) =>
     await pause(environment.scheduler, ANSWER_MS)
     letProcessEnd()
     // A game with an `exit` of its own decides how its process ends.
-    if (isDiskHung && exit === exitProcess) killProcess()
+    if (isDiskHung && exit === exitProcess) killProcess?.()
     try {
       await exit(codeOf(report))
     } catch (error) {

@@ -1,9 +1,10 @@
 import type { Logger } from '../base/model/logger.js'
 import type { Environment } from '../base/ports/environment.js'
+import { killProcess } from '../platform/kill-process.js'
 import { queueStandardError, writeStandardError } from '../platform/log-file.js'
 import { createRealEnvironment } from '../platform/real-environment.js'
 import { standardOutput } from '../platform/standard-streams.js'
-import { endOfSupervision, type Interruption, interruption, killProcess } from './signals.js'
+import { endOfSupervision, type Interruption, interruption } from './signals.js'
 
 /** Where text goes. */
 export interface TextSink {

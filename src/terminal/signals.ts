@@ -1,4 +1,5 @@
 import type { Clock, Scheduler } from '../base/ports/environment.js'
+import { endBySignal, killProcess } from '../platform/kill-process.js'
 
 /** SIGHUP means that the terminal was closed. SIGBREAK is Ctrl-Break on Windows, which never sends SIGTERM. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK'] as const
@@ -30,7 +31,7 @@ export function interruption(clock: Clock): Interruption {
     if (clock.monotonicMs() - firstMs < SAME_SIGNAL_MS) return
     release()
     // Windows cannot send SIGHUP or SIGBREAK.
-    killProcess(process.platform === 'win32' ? 'SIGTERM' : name)
+    void endBySignal(process.platform === 'win32' ? 'SIGTERM' : name)
   }
   for (const name of SIGNALS) process.on(name, onSignal)
   return { signal: abort.signal, release }
@@ -51,11 +52,4 @@ export function endOfSupervision(scheduler: Scheduler, stopMs: number): Interrup
   }
   process.stdin.on('end', onEnd).on('error', onEnd).resume()
   return { signal: abort.signal, release: () => void process.stdin.destroy() }
-}
-
-/** Ends the process although a write hangs. `process.exit` would wait for the thread that makes it. */
-export function killProcess(signal: NodeJS.Signals = 'SIGKILL'): void {
-  // Linux discards the signals that process 1 of a container sends to itself. The C library's abort then provokes a fault, which counts.
-  if (process.pid === 1) process.abort()
-  process.kill(process.pid, signal)
 }
