@@ -1,6 +1,5 @@
 /**
- * Makes an embedded node operable: the `silo-mesh` command, health probes, metrics and the dashboard. It needs the
- * optional dependencies of the package, which the library itself never loads.
+ * Makes an embedded node operable: the `silo-mesh` command, health probes, metrics and the dashboard.
  * @module silo-mesh/admin
  */
 

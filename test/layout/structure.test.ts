@@ -369,30 +369,46 @@ t.test('the core of a node is reached only through the narrow interfaces of node
   )
 })
 
-t.test('the library imports no package that only the command line needs', async (t) => {
-  const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+/** The files that an entry point imports, and their packages. */
+function closureOf(entry: string, followsLazy: boolean) {
   const byPath = new Map(SOURCES.map((source) => [source.path, source]))
-  const closure = new Set(['index.ts'])
-  // These have native addons, and are loaded on use.
-  const packages = new Set([
-    '@hyperswarm/secret-stream',
-    'hyperdht',
-    'hyperswarm',
-    'sodium-native',
-    'udx-native',
-  ])
+  const closure = new Set([entry])
+  const packages = new Set<string>()
   for (const path of closure) {
     const source = byPath.get(path)
     if (!source) continue
-    // A backend and its driver are loaded by servers that have chosen it.
-    const imports = importsOf(source).filter(({ isLazy }) => !isLazy)
+    const imports = importsOf(source).filter(({ isLazy }) => followsLazy || !isLazy)
     for (const target of filesImported(source, imports)) closure.add(target)
     for (const { module } of imports)
       if (!/^(\.|node:)/.test(module)) packages.add(/^(@[^/]+\/)?[^/]+/.exec(module)![0])
   }
+  return { closure, packages }
+}
+
+t.test(
+  'the real dependencies are what a game server needs, apart from the drivers of its choice',
+  async (t) => {
+    const { dependencies, peerDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+    const imported = [...closureOf('server.ts', true).packages].filter((name) => !(name in peerDependencies))
+    const pinned = ['light-my-request', 'sodium-native', 'udx-native']
+    const servedToDashboard = ['preact', 'uplot']
+    t.same([...imported, ...pinned, ...servedToDashboard].sort(), Object.keys(dependencies).sort())
+  },
+)
+
+t.test('the library imports no package that only the command line needs', async (t) => {
+  // A backend and its driver are loaded by servers that have chosen it.
+  const { closure, packages } = closureOf('index.ts', false)
   t.ok(closure.size > 100, `${closure.size} files`)
-  t.same([...packages].sort(), Object.keys(dependencies).sort(), 'each dependency is used, and nothing else')
-  for (const name of packages) t.notOk(name in optionalDependencies, name)
+  t.same([...packages].sort(), [
+    '@exodus/bytes',
+    '@hyperswarm/secret-stream',
+    'cbor-x',
+    'fastest-levenshtein',
+    'uuid',
+    'valibot',
+    'ws',
+  ])
   t.notOk(closure.has('backends/redis/redis-backend.ts'))
   for (const path of closure)
     t.notOk(/^(admin|backup|chaos|cli|data-directory|simulation|terminal|testing|virtual)\//.test(path), path)

@@ -40,6 +40,9 @@ const { TestMesh } = await import('silo-mesh/testing')
 const mesh = new TestMesh()
 await mesh.start('lobby-1')
 await mesh.stop()
+const { startServer } = await import('silo-mesh/server')
+const player = { create: () => ({ bag: {} }), inventory: (hero) => hero.bag }
+await (await startServer({ player, http: '127.0.0.1:0' })).stop()
 `
 
 /** CommonJS has no top-level await. */
@@ -209,7 +212,7 @@ t.test('an operator follows the README with the packed package, by addresses and
 
 t.test('an old Node gets one sentence', async (t) => {
   const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  t.equal(engines.node, '>=20.19')
+  t.equal(engines.node, '^20.19.0 || ^22.12.0 || >=24.0.0')
   const program = join(ROOT, 'bin/silo-mesh.js')
   const run = (version: string) => {
     const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`
@@ -223,7 +226,7 @@ t.test('an old Node gets one sentence', async (t) => {
     t.match(stderr, /^silo-mesh: needs Node\.js 20\.19 or later; this is .*\n$/)
   }
   t.match(readFileSync(program, 'utf8'), /^[^`]*$/, 'no template literal')
-  for (const fit of ['20.19.0', '22.0.0']) t.equal(run(fit).status, 0, fit)
+  for (const fit of ['20.19.0', '22.12.0']) t.equal(run(fit).status, 0, fit)
 })
 
 t.test('the declarations are valid for a game that checks its libraries too', async (t) => {
