@@ -1,3 +1,4 @@
+import pg from 'pg'
 import t from 'tap'
 import { connectOptions } from '../../src/backends/nats/nats-options.js'
 import { redisPlace, withServerName } from '../../src/backends/redis/redis-place.js'
@@ -49,18 +50,60 @@ t.test(
   },
 )
 
+t.test('a text with a bare % arrives as it stands, and any other arrives decoded', async (t) => {
+  const bare = ['p%^x', '100% {ü}', 'a%41%', 'x%ff', 'a|b%;=@c'].map((text) => [text, text] as const)
+  for (const [given, meant] of [...bare, ['a%2Fb%40c%25', 'a/b@c%'], ['a^b c', 'a^b c']] as const) {
+    const login = `${given}:${given}@db`
+    const { config } = postgresSettings(place(`postgres://${login}/${given}?options=-c a=50%`))
+    const { database, password, user } = new pg.Client(config)
+    t.same([user, password, database], [meant, meant, meant], `PostgreSQL: ${given}`)
+    const ofMaria = mariaSettings(place(`mariadb://${login}/${given}`)).config
+    t.has(ofMaria, { user: meant, password: meant, database: meant })
+    t.has(redis(`redis://${login}`).servers[0], { username: meant, password: meant })
+    t.has(connectOptions([`nats://${login}`], undefined), { user: meant, pass: meant })
+  }
+})
+
+t.test('a part that names another place or user than the driver would use is refused', async (t) => {
+  const ignored = { code: 'CONFIG_INVALID', message: /^(?!.*other).*would be ignored.*then only remove it/ }
+  for (const name of [
+    'dbname',
+    'database',
+    'db',
+    'hostaddr',
+    'service',
+    'username',
+    'Host',
+    'search_path',
+    'a=b;host',
+  ])
+    t.throws(() => postgres(`?${name}=other`), ignored, name)
+  for (const name of ['dbname', 'schema', 'socket', 'unix_socket', 'pwd'])
+    t.throws(() => maria(`?${name}=other`), ignored, name)
+  for (const name of ['database', 'host', 'port', 'password']) {
+    t.throws(() => redis(`redis://db?${name}=other`), ignored, name)
+    t.throws(() => connectOptions([`nats://db?${name}=other`], undefined), ignored, name)
+  }
+  for (const settings of [postgres, maria]) t.throws(() => settings('#2'), ignored)
+  t.throws(() => postgres('%232'), /cannot read a # or \?/)
+  t.throws(() => redis('redis://db/game'), /its data is in database 0/)
+  t.throws(() => redis('redis://db/1?db=2'), /its data is in database 1/)
+  t.throws(() => connectOptions(['nats://db/game'], undefined), /path in the URL would be ignored/)
+  t.throws(() => sqliteAt({ url: 'sqlite:absent.sqlite?mode=rwc' }), /without a host or parameters/)
+  t.match(postgres('?dbname=game').warnings, [/dbname has no effect/], 'a repetition does no harm')
+  t.equal(maria('?database=other').config.database, 'other')
+})
+
 t.test('no parameter is ignored without a word', async (t) => {
   for (const [url, database] of [
     ['redis://db/2?pool_size=5', 2],
     ['redis://db?ssl=false', 0],
     ['redis://db#secure-cache', 0],
     ['rediss://db?ssl_cert_reqs=required', 0],
-    ['redis://db/game', 0],
-    ['redis://db/1?db=2', 1],
     ['redis://db?family=5', 0],
   ] as const)
     t.has(redis(url), { database, warnings: { length: 1 } }, url)
-  for (const urls of [['tls://db?tls=true'], ['nats://db/game'], ['nats://a@one', 'nats://b@two']]) {
+  for (const urls of [['tls://db?tls=true'], ['nats://a@one', 'nats://b@two']]) {
     const warnings: string[] = []
     connectOptions(urls, undefined, {}, warnings)
     t.equal(warnings.length, 1, urls.join())
@@ -72,7 +115,6 @@ t.test('no parameter is ignored without a word', async (t) => {
   t.match(maria('?currentSchema=game').warnings, [/currentSchema has no effect/])
   t.equal(maria('?useSSL=no&sslMode=off').config.ssl, undefined)
   t.match(maria('?useSSL=yes').config.ssl, { rejectUnauthorized: true })
-  t.ok(sqliteAt({ url: 'sqlite:absent.sqlite?mode=rwc' }))
   t.match(maria('?autoReconnect=true').warnings, [/autoReconnect has no effect/])
   t.equal(maria('?connectionLimit=2').config.connectionLimit, 2)
   t.equal(postgres('?connect_timeout=3').config.connectionTimeoutMillis, 3_000)

@@ -1,7 +1,9 @@
 import { isIP } from 'node:net'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import type { NodeConnectionOptions } from '@nats-io/transport-node'
+import { requireNoIgnoredPlace } from '../../base/model/database-url/ignored-parts.js'
 import { decoded, hostOf, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
+import { ConfigError } from '../../base/model/errors.js'
 import { checkParameters, protectionOf } from '../url-parameters.js'
 
 const WHAT = 'NatsBackend'
@@ -13,15 +15,11 @@ export function connectOptions(
   options: NodeConnectionOptions = {},
   warnings: string[] = [],
 ): NodeConnectionOptions {
-  const urls = (texts.length > 0 ? texts : ['']).map((text) =>
-    readDatabaseUrl(text, { what: WHAT, schemes: ['nats:', 'tls:'] }),
-  )
+  const urls = (texts.length > 0 ? texts : ['']).map(readNatsUrl)
   const first = urls[0]!
   const usesTls = Boolean(options.tls) || urls.some(({ protocol }) => protocol === 'tls:')
   for (const url of urls) {
     warnings.push(...checkParameters(url, WHAT, [], protectionOf(options.tls || usesTls)))
-    if (url.pathname.length > 1)
-      warnings.push('the path in the URL has no effect: use `prefix` to keep meshes apart')
     if (url.username !== '' && url.username !== first.username)
       warnings.push('the URLs name different users, and only that of the first one counts')
   }
@@ -35,6 +33,17 @@ export function connectOptions(
     servers: urls.map(({ host }) => host),
     reconnect: false,
   }
+}
+
+/** @throws ConfigError */
+function readNatsUrl(text: string): URL {
+  const url = readDatabaseUrl(text, { what: WHAT, schemes: ['nats:', 'tls:'] })
+  requireNoIgnoredPlace(text, url, WHAT, [])
+  if (url.pathname.length > 1)
+    throw new ConfigError(
+      `${WHAT}: the path in the URL would be ignored, so remove it. To keep a new mesh apart from others, give it a \`prefix\``,
+    )
+  return url
 }
 
 /** For a server that it dials by address, the client would compare the certificate with the name 'localhost'. */

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import type { ClusterOptions, RedisOptions } from 'ioredis'
+import { requireNoIgnoredPlace } from '../../base/model/database-url/ignored-parts.js'
 import { decoded, hostOf, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { ConfigError } from '../../base/model/errors.js'
 import { checkParameters, protectionOf } from '../url-parameters.js'
@@ -30,9 +31,11 @@ const DEFAULT_PORT = 6379
 /** @throws ConfigError */
 export function redisPlace(texts: readonly string[], given: RedisClientOptions): RedisPlace {
   const isPlacedElsewhere = Boolean(given.host || given.path || given.sentinels)
-  const urls = (texts.length > 0 ? texts : ['']).map((text) =>
-    readDatabaseUrl(text, { what: WHAT, schemes: ['redis:', 'rediss:'], isPlacedElsewhere }),
-  )
+  const urls = (texts.length > 0 ? texts : ['']).map((text) => {
+    const url = readDatabaseUrl(text, { what: WHAT, schemes: ['redis:', 'rediss:'], isPlacedElsewhere })
+    requireNoIgnoredPlace(text, url, WHAT, ['db'])
+    return url
+  })
   if (new Set(urls.map(({ protocol }) => protocol)).size > 1)
     throw new ConfigError(`${WHAT}: some URLs ask for TLS and others do not: begin all with rediss://`)
   const { db, ...options } = given
@@ -44,8 +47,8 @@ export function redisPlace(texts: readonly string[], given: RedisClientOptions):
   const named = urls.flatMap(databasesIn)
   const database = Number(db ?? named.find((each) => /^\d{1,9}$/.test(each)) ?? 0)
   if (db === undefined && named.some((each) => Number(each) !== database))
-    warnings.push(
-      `the URL must name one database by its number, as in redis://host:6379/3; it is taken to mean ${database}`,
+    throw new ConfigError(
+      `${WHAT}: the URL must name one database by its number, as in redis://host:6379/3. If a server has already run with this URL, its data is in database ${database}`,
     )
   return {
     servers,

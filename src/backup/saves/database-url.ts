@@ -1,3 +1,4 @@
+import { requireNoIgnoredPlace, requireWholeName } from '../../base/model/database-url/ignored-parts.js'
 import { MARIADB_SCHEMES } from '../../base/model/database-url/mariadb-url.js'
 import { parametersOf } from '../../base/model/database-url/parameters.js'
 import { POSTGRES_SCHEMES } from '../../base/model/database-url/postgres-url.js'
@@ -47,11 +48,15 @@ export function recordedDatabase(text: string): string {
 /** A wrong flag has another exit code than a wrong setting. */
 function parsed(text: string): URL {
   try {
-    return readDatabaseUrl(text, {
-      what: '--saves',
-      places: /^postgres/i.test(text) ? PLACES_OF_LIBPQ : ['socketPath'],
-      schemes: [...POSTGRES_SCHEMES, ...MARIADB_SCHEMES],
-    })
+    const what = '--saves'
+    const isForLibpq = /^postgres/i.test(text)
+    const places = isForLibpq ? PLACES_OF_LIBPQ : ['socketPath']
+    const url = readDatabaseUrl(text, { what, places, schemes: [...POSTGRES_SCHEMES, ...MARIADB_SCHEMES] })
+    // libpq obeys its own parameters, and refuses all others. A password has a refusal of its own.
+    if (isForLibpq) return url
+    requireNoIgnoredPlace(text, url, what, [...places, 'password', 'pwd'])
+    requireWholeName(url, what)
+    return url
   } catch (error) {
     throw error instanceof ConfigError ? new UsageError(error.message) : error
   }

@@ -1,6 +1,6 @@
 import { mariadbTlsOf } from '../../base/model/database-url/mariadb-url.js'
 import { decoded, hostOf } from '../../base/model/database-url/read-url.js'
-import { RefusedError, UsageError } from '../../base/model/program-errors.js'
+import { RefusedError } from '../../base/model/program-errors.js'
 import { systemAuthorities } from '../../platform/authorities.js'
 import { outputOf, PipedProgram, type PipedProgramOptions } from '../../platform/piped-program.js'
 import { readSavesUrl } from './database-url.js'
@@ -42,11 +42,6 @@ export class MariadbClient {
     private readonly signal: AbortSignal,
   ) {
     const { database, url } = readSavesUrl(text, '~/.my.cnf or MYSQL_PWD')
-    // Versions of the game's driver disagree about whether these count.
-    if (['host', 'port', 'user', 'database'].some((name) => url.searchParams.has(name)))
-      throw new UsageError(
-        '--saves: name the user, the host, the port and the database before the ? of the URL',
-      )
     this.tlsFlags = tlsFlagsOf(mariadbTlsOf(text), systemAuthorities(variables))
     const socket = url.searchParams.get('socketPath')
     const address = [

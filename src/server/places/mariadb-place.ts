@@ -2,6 +2,7 @@ import type { Pool, PoolOptions } from 'mysql2/promise'
 import { withDrivers } from '../../backends/load-drivers.js'
 import { dialling } from '../../backends/sql/mariadb/mariadb-settings.js'
 import { fallBackToClearText, settingsOf } from '../../backends/sql/mariadb/optional-tls.js'
+import { requireNoIgnoredPlace, requireWholeName } from '../../base/model/database-url/ignored-parts.js'
 import {
   isAboutMariadbTls,
   MARIADB_SCHEMES,
@@ -9,7 +10,7 @@ import {
   mariadbTlsOf,
 } from '../../base/model/database-url/mariadb-url.js'
 import { withoutParameters } from '../../base/model/database-url/parameters.js'
-import { decoded, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
+import { readDatabaseUrl } from '../../base/model/database-url/read-url.js'
 import { verifies } from '../../base/model/database-url/tls-modes.js'
 import { ConfigError } from '../../base/model/errors.js'
 import type { Disk, Scheduler, Timer } from '../../base/ports/environment.js'
@@ -40,8 +41,8 @@ export async function mariadbPlace(
   { connections, environment, logger }: PlaceOptions,
 ): Promise<SavePlace> {
   const url = readDatabaseUrl(text, { what: 'saves', schemes: MARIADB_SCHEMES, places: ['socketPath'] })
-  // The driver would fail on a bare %.
-  url.pathname = `/${encodeURIComponent(decoded(url.pathname.slice(1)))}`
+  requireNoIgnoredPlace(text, url, 'saves', ['socketPath'])
+  requireWholeName(url, 'saves')
   const missing = 'saves in MariaDB or MySQL need their driver: npm install mysql2'
   const { createPool } = await withDrivers(['mysql2'], () => import('mysql2/promise'), missing)
   const tls = mariadbTlsOf(text)

@@ -1,6 +1,8 @@
 import { withDrivers } from '../../backends/load-drivers.js'
+import { requireNoIgnoredPlace, requireWholeName } from '../../base/model/database-url/ignored-parts.js'
 import { POSTGRES_SCHEMES, postgresTlsOf, urlForPg } from '../../base/model/database-url/postgres-url.js'
-import { readDatabaseUrl } from '../../base/model/database-url/read-url.js'
+import { parseUrl, readDatabaseUrl } from '../../base/model/database-url/read-url.js'
+import { READ_BY_PG, textForPg } from '../../base/model/database-url/text-for-pg.js'
 import { borrowerOf, type PostgresSavesPool, READ_ONLY_TRANSACTION } from '../../save-stores/postgres-pool.js'
 import { postgresSaves } from '../../save-stores/postgres-saves.js'
 import {
@@ -11,6 +13,8 @@ import {
   TABLES,
 } from './save-place.js'
 
+/** The driver ignores these, which does no harm to a store whose name has a schema. */
+const SCHEMA_PARAMETERS = ['schema', 'currentSchema']
 const UNKNOWN_DATABASE = '3D000'
 /** How PostgreSQL, its versions before 14 and the proxies of hosting providers say that they require TLS. */
 const LACKS_TLS = /no encryption|SSL off|connection is insecure|SSL.* required/i
@@ -20,12 +24,14 @@ export async function postgresPlace(
   url: string,
   { connections = DEFAULT_CONNECTIONS, logger }: PlaceOptions,
 ): Promise<SavePlace> {
-  // The driver gets the text itself, so that it alone decides which database is meant.
-  readDatabaseUrl(url, { what: 'saves', schemes: POSTGRES_SCHEMES })
+  const parsed = readDatabaseUrl(url, { what: 'saves', schemes: POSTGRES_SCHEMES })
+  requireNoIgnoredPlace(url, parsed, 'saves', [...READ_BY_PG, ...SCHEMA_PARAMETERS])
+  requireWholeName(parsed, 'saves')
+  const connectionString = textForPg(parseUrl(urlForPg(url))!, 'saves')
   const missing = 'saves in PostgreSQL need its driver: npm install pg'
   const { default: pg } = await withDrivers(['pg'], () => import('pg'), missing)
   const pool = new pg.Pool({
-    connectionString: urlForPg(url),
+    connectionString,
     ...(postgresTlsOf(url).bindsChannel && { enableChannelBinding: true }),
     max: connections,
     idleTimeoutMillis: IDLE_CONNECTION_MS,
@@ -37,7 +43,10 @@ export async function postgresPlace(
   borrowerOf(pool).keepWarm(IDLE_CONNECTION_MS)
   return {
     defaultNames: TABLES,
-    open: (name, options) => postgresSaves(pool, name, options),
+    open: (name, options) => {
+      if (!name.includes('.')) requireNoIgnoredPlace(url, parsed, 'saves', READ_BY_PG)
+      return postgresSaves(pool, name, options)
+    },
     ping: (signal) =>
       borrowerOf(pool)
         .run(signal, requirePrimary)

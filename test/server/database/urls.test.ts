@@ -20,6 +20,7 @@ import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.
 import { PrivateMaria, withoutMariaServer } from '../../backends/sql/private-mariadb.js'
 import { PrivatePostgres, withoutPostgresServer } from '../../backends/sql/private-postgres.js'
 import { certificateFor, WHO } from '../../backends/tls.js'
+import { query } from './servers.js'
 
 const environment = createRealEnvironment()
 const variables = { ...process.env, MYSQL_PWD: 'secret-word', PGPASSWORD: 'secret-word' }
@@ -77,6 +78,42 @@ t.test('a URL that names no host, or cuts its password short, is refused', async
     t.match(await causeOf(`${scheme}://game:1#sesame@127.0.0.1:1/game`), /^(?!.*sesame).*%23/)
 })
 
+t.test('a URL whose saves would go to another place than it names is refused', async (t) => {
+  const refused = [
+    ...['?dbname=other', '/game?hostaddr=::1', '/game?schema=other', '/game#2'].map(
+      (rest) => `postgres://127.0.0.1:1${rest}`,
+    ),
+    ...['/game?database=other', '/game?port=2', '/game?socket=/other', '/game#2'].map(
+      (rest) => `mysql://127.0.0.1:1${rest}`,
+    ),
+  ]
+  for (const url of refused) t.match(await causeOf(url), /saves: .* would be ignored/, url)
+  for (const url of refused.filter((each) => each.startsWith('mysql')))
+    t.throws(
+      () => new MariadbClient(url, variables, new AbortController().signal),
+      /--saves: .* would be ignored/,
+    )
+  const place = await openPlace('postgres://127.0.0.1:1/game?schema=other', {
+    environment,
+    logger: silentLogger,
+  })
+  t.teardown(place.close!)
+  t.ok(place.open('other.saves', {}), 'a store that names its schema needs no parameter')
+})
+
+t.test(
+  'saves reach a database of PostgreSQL whose name needs escapes',
+  { skip: withoutPostgres },
+  async (t) => {
+    const name = `silo ${process.pid}@50%^`
+    await query(SHARED_URL, `create database "${name}"`)
+    t.teardown(() => query(SHARED_URL, `drop database "${name}" with (force)`))
+    const server = SHARED_URL.replace(/\/[^/]*$/, '')
+    for (const path of [name, encodeURIComponent(name)])
+      t.equal(await causeOf(`${server}/${path}?application_name=my game`), 'none', path)
+  },
+)
+
 t.test('a connection without a database is named', { skip: withoutMaria }, async (t) => {
   t.match(await causeOf(new URL('/', MARIADB).href), /names no database/)
 })
@@ -123,8 +160,8 @@ t.test('MariaDB without TLS', { skip: withoutMariaServer }, async (t) => {
 
 t.test('a bare % in a password means itself in every role', { skip: withoutMariaServer }, async (t) => {
   const database = await PrivateMaria.start(t, [])
-  await database.run("alter user mesh@'%' identified by '50%off'")
-  const url = database.url.replace('secret-word', '50%off')
+  await database.run("alter user mesh@'%' identified by '50%^off'")
+  const url = database.url.replace('secret-word', '50%^off')
   t.equal(await causeOf(url), 'none')
   t.equal(await cipherOfBackend(url), '')
 })
@@ -138,7 +175,7 @@ t.test('PostgreSQL with a self-signed certificate', { skip: withoutPostgresServe
     `--ssl_cert_file=${certFile}`,
     `--ssl_key_file=${keyFile}`,
   ])
-  for (const query of ['sslmode=no-verify&schema=other', `sslmode=verify-full&sslrootcert=${certFile}`])
+  for (const query of ['sslmode=no-verify&schema=public', `sslmode=verify-full&sslrootcert=${certFile}`])
     t.same(await connects(`${url}?${query}`), [true, true], query)
   t.same(await connects(`${url}?sslrootcert=system`), [false, false])
 })

@@ -1,5 +1,6 @@
 import { connect, isIP } from 'node:net'
 import type { PoolOptions, SslOptions } from 'mysql2'
+import { requireNoIgnoredPlace, requireWholeName } from '../../../base/model/database-url/ignored-parts.js'
 import {
   isAboutMariadbTls,
   MARIADB_SCHEMES,
@@ -48,6 +49,8 @@ export function mariaSettings({ driver, password, url: text }: SqlPlace): MariaS
   })
   const aboutTls = parametersOf(text).filter(isAboutMariadbTls)
   const known = [...TEXTS, ...VALUES, ...aboutTls.map(({ name }) => name)]
+  requireNoIgnoredPlace(text, url, WHAT, known)
+  requireWholeName(url, WHAT)
   const given = url.searchParams
   const config: PoolOptions = {
     host: decoded(hostOf(url)) || 'localhost',

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { PoolConfig } from 'pg'
+import { requireNoIgnoredPlace, requireWholeName } from '../../../base/model/database-url/ignored-parts.js'
 import { parametersOf } from '../../../base/model/database-url/parameters.js'
 import {
   checkOf,
@@ -9,27 +10,13 @@ import {
   postgresTlsOf,
 } from '../../../base/model/database-url/postgres-url.js'
 import { readDatabaseUrl } from '../../../base/model/database-url/read-url.js'
+import { READ_BY_PG, textForPg } from '../../../base/model/database-url/text-for-pg.js'
 import { ConfigError } from '../../../base/model/errors.js'
 import { checkParameters, protectionOf } from '../../url-parameters.js'
 import type { SqlPlace } from '../settings.js'
 import { readTlsFiles } from '../tls-files.js'
 
 const WHAT = 'PostgresBackend'
-/** Parameters that `pg` reads from the URL. */
-const OF_DRIVER = [
-  'host',
-  'port',
-  'user',
-  'password',
-  'options',
-  'application_name',
-  'fallback_application_name',
-  'client_encoding',
-  'statement_timeout',
-  'lock_timeout',
-  'idle_in_transaction_session_timeout',
-  'query_timeout',
-]
 /** Parameters that are read here, beside those about TLS. `pg` ignores some of these, and for the others it discards `options.ssl`. */
 const OWN = ['sslnegotiation', 'connect_timeout', 'currentSchema', 'schema']
 
@@ -46,7 +33,9 @@ export function postgresSettings({ driver, password, url: text }: SqlPlace): Pos
   const url = readDatabaseUrl(text, { what: WHAT, schemes, hasTlsElsewhere: Boolean(driver.ssl) })
   const aboutTls = parametersOf(text).filter(isAboutPostgresTls)
   const own = [...OWN, ...aboutTls.map(({ name }) => name)]
-  const known = [...OF_DRIVER, ...own, ...(url.protocol === 'socket:' ? ['db', 'encoding'] : [])]
+  const known = [...READ_BY_PG, ...own, ...(url.protocol === 'socket:' ? ['db', 'encoding'] : [])]
+  requireNoIgnoredPlace(text, url, WHAT, known)
+  requireWholeName(url, WHAT)
   const given = new URLSearchParams(url.searchParams)
   const tls = postgresTlsOf(text)
   const ssl = tlsOptionsOf(tls, driver.ssl)
@@ -67,7 +56,7 @@ export function postgresSettings({ driver, password, url: text }: SqlPlace): Pos
     ...(negotiation !== null && { sslnegotiation: negotiation as 'direct' }),
     ...(tls.bindsChannel && { enableChannelBinding: true }),
     ...(seconds > 0 && { connectionTimeoutMillis: seconds * 1_000 }),
-    connectionString: url.href,
+    connectionString: textForPg(url, WHAT),
   }
   return { config, schema: given.get('currentSchema') ?? given.get('schema') ?? undefined, warnings }
 }

@@ -69,8 +69,8 @@ export function sqliteAt(place: {
   if (!/^\/\/|\?/.test(path)) return backend
   const problem =
     'a URL of SQLite is sqlite:relative/path or sqlite:/absolute/path, without a host or parameters'
-  // Version 0.1 took all of the URL for the name of the file. With a host, that is rarely a path that can be created.
-  if (path.startsWith('//') && !existsSync(file)) throw new ConfigError(`backend.url: ${problem}`)
+  // Earlier releases took all of the URL for the name of the file, which may therefore hold a mesh.
+  if (!existsSync(file)) throw new ConfigError(`backend.url: ${problem}`)
   const warning = `${problem}; all of it is taken for the name of the file, ${file}`
   return {
     name: backend.name,

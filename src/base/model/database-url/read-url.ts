@@ -22,6 +22,8 @@ const TLS_READERS = [
 ]
 /** A user without a host, as in `postgres://game@/game?host=/run`. The clients take that, and `URL` does not. */
 const USER_WITHOUT_HOST = /^([^/]*\/\/[^/?#]*@)(?=\/)/
+/** The beginning, the user, the password with its colon, the host and the path. The password ends at the last `@`. */
+const PARTS = /^([^/]*\/\/)(?:([^:/?#]*)(:[^/?#]*)?@)?([^/?#]*)([^?#]*)/
 
 export interface UrlRules {
   /** Names the setting in messages. */
@@ -44,8 +46,7 @@ export function readDatabaseUrl(text: string, rules: UrlRules): URL {
     const advice = text.startsWith('jdbc:') ? ': leave out jdbc:' : ''
     throw new ConfigError(`${what}: a URL that begins with ${beginnings} expected${advice}`)
   }
-  const standard = text.replace(USER_WITHOUT_HOST, '$1localhost')
-  const url = URL.canParse(standard) ? new URL(standard) : undefined
+  const url = parseUrl(text)
   // One of these characters in a password ends the host early, so that a part of the password would be dialled.
   if (!url || /#.*@/.test(text) || (url.username === '' && /^[^=]*@/.test(url.pathname + url.search)))
     throw new ConfigError(
@@ -54,7 +55,11 @@ export function readDatabaseUrl(text: string, rules: UrlRules): URL {
   if (url.hostname.includes(','))
     throw new ConfigError(`${what}: a URL names one host. For a Redis or NATS cluster, give a list of URLs`)
   // Each driver would choose this machine, so that every server had a database of its own.
-  if (!isPlacedElsewhere && (url.hostname === '' || standard !== text) && !namesPlaceOtherwise(url, places))
+  if (
+    !isPlacedElsewhere &&
+    (url.hostname === '' || USER_WITHOUT_HOST.test(text)) &&
+    !namesPlaceOtherwise(url, places)
+  )
     throw new ConfigError(
       `${what}: the URL names no host or socket. Write the host after two slashes, as in ${scheme}//localhost`,
     )
@@ -63,9 +68,26 @@ export function readDatabaseUrl(text: string, rules: UrlRules): URL {
     throw new ConfigError(
       `${what}: the parameter ${empty.name} is empty, as if a variable were unset. Give it a value, or remove it`,
     )
+  return url
+}
+
+/** Parses a URL without judging it. Its user name, password and path can then be decoded, and give what the text has meant. */
+export function parseUrl(text: string): URL | undefined {
+  const standard = withBarePercentsEncoded(text).replace(USER_WITHOUT_HOST, '$1localhost')
+  if (!URL.canParse(standard)) return undefined
+  const url = new URL(standard)
   url.username = encodeURIComponent(decoded(url.username))
   url.password = encodeURIComponent(decoded(url.password))
   return url
+}
+
+/** `URL` encodes characters such as ^ and leaves each % alone, after which nobody could tell its escapes from the user's own text. */
+function withBarePercentsEncoded(text: string): string {
+  const encoded = (part: string) => (decoded(part) === part ? part.replaceAll('%', '%25') : part)
+  return text.replace(PARTS, (_, start: string, user: string | undefined, password = '', host, path) => {
+    const login = user === undefined ? '' : `${encoded(user)}${encoded(password)}@`
+    return `${start}${login}${host}${encoded(path)}`
+  })
 }
 
 /** An unset variable must not weaken TLS. Templates leave the names of files empty, which is harmless if TLS is off or verified in full. */
