@@ -12,7 +12,7 @@ import {
 } from '../mariadb-statements.js'
 import type { MariadbSaveTable } from '../mariadb-table.js'
 import type { ReadContext } from '../save-slot.js'
-import { classifyBatchError } from './mariadb-outcomes.js'
+import { classifyBatchError, classifyRefusal, isRefusal } from './mariadb-outcomes.js'
 import {
   type BatchFailure,
   CLAIM_TRAITS,
@@ -123,8 +123,9 @@ export class MariadbRows {
       const states = new Map(rows.map(([id, bytes]) => [id.toString(), (bytes && decodeText(bytes)) ?? '']))
       return claims.map(({ id }) => ({ result: states.get(id) }))
     } catch (error) {
-      if ((error as { errno?: number })?.errno !== SYNTAX_ERROR) return classifyBatchError(error)
-      this.lacksReturning = true
+      if (!isRefusal(error)) throw error
+      this.lacksReturning ||= (error as { errno?: number }).errno === SYNTAX_ERROR
+      if (!this.lacksReturning) return classifyRefusal(error)
       return claims.map(() => ({ result: undefined }))
     }
   }

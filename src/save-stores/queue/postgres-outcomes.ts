@@ -4,6 +4,8 @@ import type { BatchFailure } from './statement.js'
 const LOCKED = /^(55P03|40P01|40001)$/
 /** The errors that concern the connection or the whole database. After some of them, the statement may have been committed. */
 const OUTAGE_STATES = /^(08|25|28|3D|40003|53|57|58|XX)/
+/** After a lost connection, a shutdown or a failed write, the statement may have been committed. */
+const UNKNOWN_OUTCOMES = /^(08|40003|57P|58)/
 
 /**
  * A condition that is always true, and limits the waits that `SKIP LOCKED` cannot avoid, as in a trigger or on a unique index. It lasts
@@ -21,4 +23,15 @@ export function classifyBatchError(error: unknown): BatchFailure<never> {
   const { code, severity } = (error ?? {}) as { code?: string; severity?: string }
   if (code === undefined || severity === undefined || OUTAGE_STATES.test(code)) throw error
   return { batchFailure: LOCKED.test(code) ? 'locked' : 'rejected' }
+}
+
+/**
+ * Classifies the error of a statement that its caller can do without, so that no refusal fails that caller.
+ * @throws an error after which the statement may have taken effect
+ */
+export function classifyRefusal(error: unknown): BatchFailure<never> {
+  const { code, severity } = (error ?? {}) as { code?: string; severity?: string }
+  // A database that speaks another language translates the severity, and its errors then count as outages.
+  if (code === undefined || severity !== 'ERROR' || UNKNOWN_OUTCOMES.test(code)) throw error
+  return { batchFailure: 'rejected' }
 }

@@ -5,7 +5,7 @@ import { DURABLY, type PostgresSavesPool } from '../postgres-pool.js'
 import type { PostgresSaveTable, Row } from '../postgres-table.js'
 import { toAsciiJson } from '../postgres-text.js'
 import type { ReadContext } from '../save-slot.js'
-import { classifyBatchError, shortLockTimeoutSql } from './postgres-outcomes.js'
+import { classifyBatchError, classifyRefusal, shortLockTimeoutSql } from './postgres-outcomes.js'
 import {
   type BatchFailure,
   CLAIM_TRAITS,
@@ -46,10 +46,13 @@ export class PostgresRows {
       one: (id, signal) => table.select(id, { signal, needsPrimary: true }),
       many: this.ifStandardSchema((ids, signal) => this.readMany(ids, signal)),
     }
+    const claimMany = this.ifStandardSchema((claims: readonly Claim[], signal) =>
+      this.claimMany(claims, signal),
+    )
     this.claims = {
       ...CLAIM_TRAITS,
       tablesOf,
-      many: this.ifStandardSchema((claims, signal) => this.claimMany(claims, signal)),
+      many: (claims, signal) => claimMany(claims, signal).catch(classifyRefusal),
     }
     this.firstSaves = {
       ...ofSwaps,

@@ -6,6 +6,14 @@ import { DESCRIPTION, query, site } from './servers.js'
 type Bag = ReturnType<typeof DESCRIPTION.create>
 type Row = { state: string; mark: string }
 
+const REFUSAL_OF_POSTGRES = [
+  `create function refuse() returns trigger language plpgsql as $$ begin
+    if current_query() like '%silo_claimed%' then raise internal_error; end if; return new; end $$`,
+  'create trigger refuse before update on player_saves for each row execute function refuse()',
+]
+/** The claim is an INSERT, which has no value for this column. */
+const REFUSAL_OF_MARIADB = ['alter table player_saves add rank_of_player int not null']
+
 /** Two servers that have admitted their store, and know the last logout of ann, which was on the lobby. */
 async function afterLogout(t: Test, server: string, versionOfLobby = 0) {
   const { database, start } = site(t)
@@ -84,6 +92,15 @@ async function check(t: Test, server: string) {
       await t.rejects(mine.logIn('ann'), { code: 'SAVE_DAMAGED' }, attempt)
     await query(url, `update player_saves set state = '${before.state}'`)
     t.same((await mine.logIn('ann')).state.bag, { 'minecraft:gem': 64 })
+  })
+
+  await t.test('gives way to a read if the database refuses it with an unusual error', async (t) => {
+    const { lobby, mine, row, url, visit } = await afterLogout(t, server)
+    for (const statement of server === SHARED_URL ? REFUSAL_OF_POSTGRES : REFUSAL_OF_MARIADB)
+      await query(url, statement)
+    for (const where of [mine, lobby, mine]) await visit(where)
+    t.match(await row(), { mark: /:closed:.*:mine:/, state: /"minecraft:gem":64/ })
+    t.same([mine.node.saves.unreconciled(), lobby.node.saves.unreconciled()], [[], []])
   })
 
   await t.test('leaves the save of a later version of the game as it is', async (t) => {
