@@ -94,6 +94,8 @@ export interface SaveWriteContext {
 export interface SaveMoment {
   /** By the wall clock of its server, in milliseconds since the Unix epoch. */
   readonly timeMs: number
+  /** @internal The same moment as `CheckedClock.surelyPassedMs` gives it, by which the store lets copies expire. */
+  readonly surelyPassedMs?: number | undefined
   /** Whether it is the session's last one, as at a logout. */
   readonly isLast: boolean
   /** The copies that the game has asked for before this snapshot, oldest first. They may be kept once this save is stored, and may come again with the next. */

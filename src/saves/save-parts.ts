@@ -1,6 +1,7 @@
 import type { ReplicaId } from '../base/model/identity.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import type { Logger } from '../base/model/logger.js'
+import type { CheckedClock } from '../base/util/checked-clock.js'
 import type { Limit } from '../base/util/deadline.js'
 import type { Pacer } from '../base/util/pacer.js'
 import type { Beat } from '../durable/commit/beat.js'
@@ -31,6 +32,7 @@ export interface SaveParts extends CheckpointParts {
   readonly alert: (fields: object, message: string) => void
   /** @throws InvalidArgumentError, WorldNotHostedError */
   readonly storage: (id: string, world: string | undefined) => Storage
+  readonly checkedClock: CheckedClock
   readonly hasDisk: boolean
   /** The data directory, which error messages add to the commands that they suggest. */
   readonly dataDir: string | undefined

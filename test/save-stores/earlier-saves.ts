@@ -9,6 +9,7 @@ import { makeSaveMark } from '../../src/saves/core/save-mark.js'
 import { until } from '../until.js'
 
 const MINUTE_MS = 60_000
+export const DAYS_OF_PLAY = 7
 const START_MS = 1_800_000_000_000
 
 /** Writes the saves of one player as a session does, at chosen minutes. */
@@ -24,6 +25,12 @@ export function playerIn(stores: ArchivingSaveStores, id: string) {
     await stores.of(id).write({ state, mark }, { replaces, moment })
     replaces = mark
   }
+}
+
+/** Has a player log out once a day, on the days before this minute, so that copies from before those days have expired then. */
+export async function playDaily(stores: ArchivingSaveStores, beforeMinute: number): Promise<void> {
+  const regular = playerIn(stores, 'regular')
+  for (let day = DAYS_OF_PLAY; day > 0; day--) await regular(beforeMinute - day * 24 * 60, true)
 }
 
 /** What every kind of store does with earlier saves. Each call of `open` gives a store of the same place. */
@@ -50,15 +57,19 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   }
   await until(() => keptOf('steve'), { is: 'logout 201,logout 101,logout 26,play 10' })
   t.equal(await keptOf('Jörg 界'), 'logout 0')
-  await steve(1_050, true)
-  await until(() => keptOf('steve'), { is: 'logout 1050,logout 201,logout 101' })
+  // Each of these logouts is a step of the search for expired copies, which the next one begins.
+  const visitor = playerIn(open({ keepEarlier: { forMs: Number.MAX_SAFE_INTEGER } }), 'visitor')
+  for (let minute = 350; minute <= 1_100; minute += 150) await visitor(minute, true)
+  await steve(1_250, true)
+  await until(() => keptOf('steve'), { is: 'logout 1250,logout 201,logout 101' })
   await until(() => keptOf('Jörg 界'), { is: '' })
+  await plain.delete('visitor')
 
   const all = []
   for await (const { id, save } of plain.readAll()) all.push([id, save?.state])
   t.strictSame(all.sort(), [
     ['Jörg 界', { minute: 0, name: '界\0' }],
-    ['steve', { minute: 1_050, name: '界\0' }],
+    ['steve', { minute: 1_250, name: '界\0' }],
   ])
 
   await plain.delete('steve')
@@ -67,8 +78,8 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   t.equal(await keptOf('steve'), '', 'a copy that arrives after the deletion is removed')
 
   const alex = playerIn(stores, 'alex')
-  await alex(1_051, true)
-  await until(() => keptOf('alex'), { is: 'logout 1051' })
+  await alex(1_251, true)
+  await until(() => keptOf('alex'), { is: 'logout 1251' })
   await memorySaves().delete('alex', { from: plain.of('alex') })
   t.equal(await keptOf('alex'), '', 'the store that has replaced this one deletes them too')
   await checkThinning(t, open)

@@ -1,5 +1,6 @@
 import { prepareItem } from '../../base/model/items/item-key.js'
 import { idOfKey } from '../../base/model/items/item-names.js'
+import { CheckedClock } from '../../base/util/checked-clock.js'
 import { holdsWithin } from '../../base/util/deadline.js'
 import { Pacer } from '../../base/util/pacer.js'
 import { MESH_PLACE } from '../../consensus/home/core/home.js'
@@ -85,8 +86,12 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { definitions } = durableState.partitions
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   const alert = alertOf(config.logger, environment)
-  const acceptances = new Acceptances(registry.parts.store, environment.clock, parts, config.logger)
   const { clock } = environment
+  const checkedClock = new CheckedClock(
+    () => clock.wallMs(),
+    () => gossip.time.nowMs(),
+  )
+  const acceptances = new Acceptances(registry.parts.store, clock, { ...parts, checkedClock }, config.logger)
   const { disposable } = core
   const heardServers = () => view.otherServers().filter((server) => view.isHeard(server))
   const isRejoining = watchRejoining(
@@ -100,6 +105,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     ...parts,
     logger: config.logger,
     alert,
+    checkedClock,
     storage: (id, world) => core.storages.open(id, world),
     moveGate: core.moveGate,
     beat: durableState.beat,
@@ -144,7 +150,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     acceptances,
     ...storeParts(core),
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }, core.losses),
-    numbers: new SaveNumbers({ ...parts, logger: config.logger }),
+    numbers: new SaveNumbers({ ...parts, checkedClock, logger: config.logger }),
     owners: new OwnerWatch({
       clock,
       // The failure detector allows for a stall of this server, which the time since a heartbeat includes.

@@ -47,13 +47,16 @@ export class PlanIndex {
       throw new OverloadedError(
         `${MAX_ROLLBACKS} rollbacks were made within a year, and no more are remembered`,
       )
+    // Expired plans go only to make room, because a clock that is ahead takes all of them for expired.
+    const isFull = this.states.size + this.expired.length >= MAX_ROLLBACKS
+    const removed = this.expired.splice(0, isFull ? REMOVED_AT_ONCE : 0)
     const { revision, succeeded } = await this.store.transact(
       {
         comparisons: [{ key: GUARD, target: 'mod-revision', operator: '=', operand: this.revision }],
         success: [
           { kind: 'put', key: GUARD, value: new Uint8Array(), lease: 0 },
           { kind: 'put', key: PREFIX + id, value: Buffer.from(JSON.stringify(state)), lease: 0 },
-          ...this.expired.splice(0, REMOVED_AT_ONCE).map((key) => ({ kind: 'delete', key }) as const),
+          ...removed.map((key) => ({ kind: 'delete', key }) as const),
         ],
       },
       options,

@@ -11,6 +11,7 @@ import type { SaveMoment } from '../../saves/save-options.js'
 import type { EarlierSave, RawSave } from '../../saves/writing/save-archive.js'
 import { decodeCopy, encodeCopy, type Original } from './copy-format.js'
 import { CopyWriter, type Originals } from './copy-writer.js'
+import { expiredBefore } from './expiry.js'
 import type { Retention } from './retention.js'
 import { type SaveHistory, ShelfDeniedError } from './save-history.js'
 
@@ -22,6 +23,8 @@ const EXPIRE_EVERY_MS = 3_600_000
 const EXPIRE_LIMIT_MS = 600_000
 const WARN_EVERY_MS = 60_000
 
+export type EarlierSavesPorts = Pick<Environment, 'clock' | 'scheduler' | 'warn'>
+
 type Save = Pick<Original, 'json' | 'mark' | 'state'>
 
 /** Decides which saves are copied, and has them copied after they are stored. */
@@ -30,12 +33,13 @@ export class EarlierSaves {
   private readonly playingSinceMs = new Map<string, number>()
   private readonly writer: CopyWriter | undefined
   private isAwaitedAtStop = false
+  private isStopping = false
   private expiredAtMs = Number.NEGATIVE_INFINITY
   private expiring: Promise<void> | undefined
   private warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    private readonly environment: Environment,
+    private readonly environment: EarlierSavesPorts,
     private readonly history: SaveHistory,
     originals: Originals,
     /** Undefined if this store makes no copies. It still reads and deletes those of other servers. */
@@ -51,7 +55,7 @@ export class EarlierSaves {
     this.isAwaitedAtStop = true
     return async (deadline) => {
       // The pool or the process is about to end, so no further sweep begins.
-      this.expiredAtMs = Number.POSITIVE_INFINITY
+      this.isStopping = true
       await Promise.race([Promise.all([this.writer?.settled, this.expiring]), deadline])
       const dropped = this.writer?.dropWaiting() ?? 0
       if (dropped === 0) return
@@ -70,15 +74,16 @@ export class EarlierSaves {
     const { copies = [], isLast, timeMs } = moment
     const keeping = copies.map(async ({ reason, ...copy }) =>
       // The stored format has a fixed set of reasons, so the game's own goes into a field of its own.
-      this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }, retention),
+      this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }),
     )
     if (this.isDue(id, moment, retention))
-      keeping.push(this.keep(id, { ...save, reason: isLast ? 'logout' : 'play', timeMs }, retention))
+      keeping.push(this.keep(id, { ...save, reason: isLast ? 'logout' : 'play', timeMs }))
     if (keeping.length === 0) return
     const over = new AbortController()
     const warn = (error: unknown) =>
       this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
-    void Promise.all(keeping.map((kept) => kept.catch(warn))).finally(() => over.abort())
+    const expire = () => this.expireIfDue(moment.surelyPassedMs ?? timeMs, retention)
+    void Promise.all(keeping.map((kept) => kept.then(expire, warn))).finally(() => over.abort())
     if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
 
@@ -103,7 +108,7 @@ export class EarlierSaves {
   ): Promise<string> {
     if (!this.retention)
       throw new InvalidArgumentError('a restore needs a store with keepEarlier, so that it can be taken back')
-    return this.keep(id, { ...save, reason: 'restore', timeMs }, this.retention)
+    return this.keep(id, { ...save, reason: 'restore', timeMs })
   }
 
   /** Yields the copies newest first, and reads each only then, since all of them together may not fit into memory. */
@@ -156,19 +161,19 @@ export class EarlierSaves {
   }
 
   /** Resolves to the id of the copy. */
-  private async keep(id: string, original: Original, retention: Retention): Promise<string> {
+  private async keep(id: string, original: Original): Promise<string> {
     const copy = encodeCopy(original)
     await this.writer!.keep({ ...copy, saveId: id })
-    this.expireIfDue(copy.timeMs, retention)
     return copy.id
   }
 
   private expireIfDue(nowMs: number, { forMs }: Retention): void {
-    if (nowMs - this.expiredAtMs < Math.min(EXPIRE_EVERY_MS, forMs)) return
+    if (this.isStopping || Math.abs(nowMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = nowMs
-    this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, (signal) =>
-      this.history.expire(nowMs - forMs, signal),
-    ).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
+    this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, async (signal) => {
+      const beforeMs = await expiredBefore(await this.history.timeline(signal), Math.floor(nowMs), forMs)
+      if (beforeMs !== undefined) await this.history.expire(beforeMs, signal)
+    }).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
 
   private warn(what: string, error: unknown): void {

@@ -4,7 +4,14 @@ import type { Environment } from '../../base/ports/environment.js'
 import { grouped } from '../../base/util/grouped.js'
 import { removeIfThere, writeTextFile } from '../../base/util/text-file.js'
 import { encodeSaveFile, readSaveFile } from '../save-format.js'
-import type { CopyKey, CopyOfSave, ListedCopy, SaveHistory } from './save-history.js'
+import {
+  type CopyKey,
+  type CopyOfSave,
+  type ListedCopy,
+  type SaveHistory,
+  type Timeline,
+  timelineOf,
+} from './save-history.js'
 
 /** Also matches the temporary file that a crash has left, so that it expires and is deleted with the copies. */
 const FILE_NAME = /^(\d+)-([0-9a-f]+)\.json(.*)$/
@@ -45,12 +52,15 @@ export class FolderHistory implements SaveHistory {
     return this.removeWhere(id, () => true)
   }
 
+  async timeline(signal: AbortSignal): Promise<Timeline> {
+    const times: number[] = []
+    for await (const { timeMs } of this.allFiles(signal)) times.push(timeMs)
+    return timelineOf(times)
+  }
+
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {
-    for (const name of await this.namesIn(this.root)) {
-      signal.throwIfAborted()
-      for (const { path, timeMs } of await this.filesIn(join(this.root, name)))
-        if (timeMs < beforeMs) await removeIfThere(this.environment.disk, path)
-    }
+    for await (const { path, timeMs } of this.allFiles(signal))
+      if (timeMs < beforeMs) await removeIfThere(this.environment.disk, path)
   }
 
   async read(id: string, copy: ListedCopy): Promise<string | undefined> {
@@ -66,6 +76,13 @@ export class FolderHistory implements SaveHistory {
 
   private directoryOf(id: string): string {
     return join(this.root, this.directoryNameOf(id))
+  }
+
+  private async *allFiles(signal: AbortSignal) {
+    for (const name of await this.namesIn(this.root)) {
+      signal.throwIfAborted()
+      yield* await this.filesIn(join(this.root, name))
+    }
   }
 
   private async filesIn(directory: string) {

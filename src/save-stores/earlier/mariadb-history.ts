@@ -9,6 +9,7 @@ import {
   type ListedCopy,
   type SaveHistory,
   ShelfDeniedError,
+  type Timeline,
 } from './save-history.js'
 
 const NO_SUCH_TABLE = 1146
@@ -71,6 +72,16 @@ export class MariadbHistory implements SaveHistory {
   async clear(id: string, signal: AbortSignal): Promise<void> {
     const copies = (await this.list([id], signal)).get(id)
     if (copies) await this.remove(copies, signal)
+  }
+
+  async timeline(signal: AbortSignal): Promise<Timeline> {
+    const sql = `SELECT CAST(MAX(time_ms) AS BINARY) FROM ${this.name} WHERE time_ms <= CAST(? AS SIGNED)`
+    return async (untilMs) => {
+      const [[latest]] = await this.run(signal, (execute) =>
+        execute<[[Buffer | null]]>(sql, [String(untilMs)]),
+      )
+      return latest ? Number(`${latest}`) : undefined
+    }
   }
 
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {

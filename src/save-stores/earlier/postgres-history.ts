@@ -9,6 +9,7 @@ import {
   type ListedCopy,
   type SaveHistory,
   ShelfDeniedError,
+  type Timeline,
 } from './save-history.js'
 
 type Query = (text: string, ...values: unknown[]) => Promise<Readonly<Record<string, string | null>>[]>
@@ -75,6 +76,15 @@ export class PostgresHistory implements SaveHistory {
       if ((await query(LACKS_PRIVILEGES, this.name)).length > 0) throw this.deniedError()
       await query(`DELETE FROM ${this.name} WHERE id = $1`, keyOf(id))
     })
+  }
+
+  async timeline(signal: AbortSignal): Promise<Timeline> {
+    await this.run(signal, (query) => this.indexTimes(query))
+    const sql = `SELECT max(time_ms)::text AS latest FROM ${this.name} WHERE time_ms <= $1`
+    return async (untilMs) => {
+      const [row] = await this.ifExists(signal, sql, String(untilMs))
+      return row?.latest ? Number(row.latest) : undefined
+    }
   }
 
   async expire(beforeMs: number, signal: AbortSignal): Promise<void> {

@@ -8,7 +8,10 @@ const MAX_COPIES = 1_000
 export interface KeepEarlierOptions {
   /** During play, the first save after so many milliseconds is kept. The default is 15 minutes. */
   readonly everyMs?: number | undefined
-  /** How long a copy is kept, in milliseconds. The default is a week, like that of the ledger. */
+  /**
+   * How long a copy is kept at least, in milliseconds. The default is a week, like that of the ledger. A longer pause
+   * in which the store gets no copy counts as a seventh of this, so that a clock which jumps ahead removes nothing.
+   */
   readonly forMs?: number | undefined
   /**
    * How many copies of one save are kept, from 2 to 1,000. The default is 50. Beyond that they are thinned by age.

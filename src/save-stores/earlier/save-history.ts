@@ -17,6 +17,17 @@ export interface CopyOfSave extends Copy {
 
 export type CopyKey = Pick<CopyOfSave, 'id' | 'saveId'>
 
+/** Returns the time of the latest copy of any save that is no later than `untilMs`, or undefined if there is none. */
+export type Timeline = (untilMs: number) => Promise<number | undefined>
+
+export function timelineOf(times: readonly number[]): Timeline {
+  return async (untilMs) => {
+    let latestMs: number | undefined
+    for (const timeMs of times) if (timeMs <= untilMs) latestMs = Math.max(timeMs, latestMs ?? timeMs)
+    return latestMs
+  }
+}
+
 /** The database denies access to the table of earlier saves, and does not say whether that table exists. */
 export class ShelfDeniedError extends SaveCallbackError {}
 
@@ -32,6 +43,8 @@ export interface SaveHistory {
   remove(copies: readonly CopyKey[], signal: AbortSignal): Promise<void>
   /** Removes all copies of a save. */
   clear(id: string, signal: AbortSignal): Promise<void>
+  /** The result serves for one search, and need not know of later copies. */
+  timeline(signal: AbortSignal): Promise<Timeline>
   /** Removes the copies of all saves from before that time. */
   expire(beforeMs: number, signal: AbortSignal): Promise<void>
   /** Returns the JSON of one copy, or undefined if it has been removed. */
@@ -59,6 +72,7 @@ export function memoryHistory(): SaveHistory {
       }
     },
     clear: async (id) => set(id, []),
+    timeline: async () => timelineOf([...copies.values()].flat().map(({ timeMs }) => timeMs)),
     async expire(beforeMs) {
       const isKept = ({ timeMs }: Copy) => timeMs >= beforeMs
       for (const [id, all] of copies) set(id, all.filter(isKept))

@@ -5,10 +5,10 @@ import type { Clock } from '../../base/ports/environment.js'
 import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
-import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { NUMBER_KEPT_MS } from '../core/save-number.js'
+import type { SaveParts } from '../save-parts.js'
 
-/** The most single saves that are accepted at once. Each new one removes some that have expired. */
+/** The most single saves that are accepted at once. At that number, a new one removes some that have expired. */
 const MAX_ACCEPTED = 4_096
 const REMOVED_AT_ONCE = 100
 /** The time of a decision is stored with this added, since 0.10.0 reads it as the end of the acceptance. */
@@ -52,7 +52,10 @@ export class Acceptances {
   constructor(
     private readonly store: StrongKeys,
     private readonly clock: Clock,
-    private readonly parts: Pick<CheckpointParts, 'latestRestore' | 'log' | 'runningTime' | 'serverId'>,
+    private readonly parts: Pick<
+      SaveParts,
+      'checkedClock' | 'latestRestore' | 'log' | 'runningTime' | 'serverId'
+    >,
     private readonly logger: Logger,
   ) {
     store.watch(RESTORED_STORE, () => this.publishCutoff())
@@ -167,7 +170,9 @@ export class Acceptances {
       .list(PREFIX)
       .map(({ key }) => key)
       .filter((key) => key !== PREFIX + scope)
-    const expired = keys.filter((key) => !this.valid(key)).slice(0, REMOVED_AT_ONCE)
+    // Expired ones go only to make room, because a clock that is ahead takes all of them for expired.
+    const expired =
+      keys.length < MAX_ACCEPTED ? [] : keys.filter((key) => !this.valid(key)).slice(0, REMOVED_AT_ONCE)
     if (keys.length - expired.length >= MAX_ACCEPTED)
       throw new OverloadedError(
         `${MAX_ACCEPTED} saves were accepted within 30 days, and no more are remembered`,
@@ -273,7 +278,9 @@ export class Acceptances {
 
   private valid(key: string): Acceptance | undefined {
     const found = this.read<Acceptance>(key)
-    return found && decidedMs(found) + NUMBER_KEPT_MS > this.clock.wallMs() ? found : undefined
+    return found && decidedMs(found) + NUMBER_KEPT_MS > this.parts.checkedClock.surelyPassedMs()
+      ? found
+      : undefined
   }
 
   private read<Value>(key: string): Value | undefined {

@@ -7,7 +7,7 @@
  * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim.
  * The session of an engine has its `EngineRole` there instead. A server that begins another line keeps its last
  * number of the former one in a second cell, so that the copies of a deleted save are still judged.
- * A cell expires only while its server runs. The minute of its wall clock ends it in time with an operator's acceptance.
+ * A cell expires only while its server runs. Its minute ends it in time with an operator's acceptance.
  */
 
 import { contentHash } from '../../base/util/content-hash.js'
@@ -50,11 +50,13 @@ type EngineRole = { readonly checkpoint: string } | { readonly ended: string }
 export class SaveNumbers {
   private hasWarned = false
 
-  constructor(private readonly parts: Pick<SaveParts, 'host' | 'logger' | 'partition' | 'runningTime'>) {}
+  constructor(
+    private readonly parts: Pick<SaveParts, 'checkedClock' | 'host' | 'logger' | 'partition' | 'runningTime'>,
+  ) {}
 
   /** Call it only once a save with this number is stored. A number that is never recorded makes nothing look outdated. */
   record(scope: string, { line, number }: SaveNumber, role?: EngineRole): void {
-    const { host, logger, partition, runningTime } = this.parts
+    const { checkedClock, host, logger, partition, runningTime } = this.parts
     if (!host.isWritable) return
     const shared = partition(SHARED_PARTITION)!
     const namespace = shared.table.namespace(CellKind.saveNumber, '')
@@ -78,7 +80,7 @@ export class SaveNumbers {
       expiresAtMs,
       line,
       number,
-      Math.floor(host.environment.clock.wallMs() / MINUTE_MS),
+      Math.floor(checkedClock.latestMs() / MINUTE_MS),
       namespaceOf(shared.ownReplica.replica),
       ...(role ? ['ended' in role ? ENDED + role.ended : role.checkpoint.slice(0, -scope.length)] : []),
     ])
@@ -166,14 +168,14 @@ export class SaveNumbers {
   }
 
   private lineJustBegun(origin: Origin): string | undefined {
-    const { host, partition } = this.parts
+    const { checkedClock, partition } = this.parts
     const own = namespaceOf(partition(SHARED_PARTITION)!.ownReplica.replica)
     const recorded = this.recordedValues(origin.scope).map((value) => ({
       ...numberIn(value),
       recordedMs: (value[3] as number) * MINUTE_MS,
       isOwn: value[4] === own,
     }))
-    return lineJustBegun(origin, recorded, host.environment.clock.wallMs())
+    return lineJustBegun(origin, recorded, checkedClock.latestMs())
   }
 
   private replaceRole(scope: string, role: readonly (string | number)[]): void {
@@ -198,7 +200,7 @@ export class SaveNumbers {
   }
 
   private unexpired(values: readonly ObjectValue[]): ObjectValue[] {
-    const oldest = (this.parts.host.environment.clock.wallMs() - NUMBER_KEPT_MS) / MINUTE_MS
+    const oldest = (this.parts.checkedClock.surelyPassedMs() - NUMBER_KEPT_MS) / MINUTE_MS
     return values.filter((value) => (value[3] as number) > oldest)
   }
 

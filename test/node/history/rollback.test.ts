@@ -663,11 +663,12 @@ t.test('the list of rollbacks is bounded, and forgets those that are a year old'
   await t.rejects(mesh.passUntil(stale.put('other', state, {})), ConflictError)
   const later = new PlanIndex(store, ROLLBACK_REACH_MS + 1)
   await mesh.passUntil(later.put('new', state, {}))
-  t.same(
-    store.list('rollback/').map(({ key }) => key),
-    ['rollback/new'],
-  )
+  const stored = () => store.list('rollback/').map(({ key }) => key)
+  t.same([...later.states.keys()], ['new'])
+  t.same(stored(), ['rollback/new', 'rollback/old'], 'a clock that is a year ahead deletes nothing')
   for (let id = 1; id < MAX_ROLLBACKS; id++) later.states.set(`${id}`, state)
+  await mesh.passUntil(later.put('new', state, {}))
+  t.same(stored(), ['rollback/new'], 'an old one goes to make room')
   await t.rejects(later.put('one more', state, {}), OverloadedError)
 })
 

@@ -5,7 +5,7 @@ import { mariadbSaves, postgresSaves } from '../../../src/index.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from '../../backends/sql/mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { until } from '../../until.js'
-import { checkEarlierSaves, playerIn } from '../earlier-saves.js'
+import { checkEarlierSaves, DAYS_OF_PLAY, playDaily, playerIn } from '../earlier-saves.js'
 
 const schema = `silo_earlier_${process.pid}`
 const table = `${schema}.saves`
@@ -118,16 +118,16 @@ t.test(
           count: number
         }[]
       )[0]!.count
-    await playerIn(open(), 'first')(0, true)
-    await until(() => countBefore(RECENT_MS).catch(() => 0), { is: 1 })
+    await playDaily(open(), 1)
+    await until(() => countBefore(RECENT_MS).catch(() => 0), { is: DAYS_OF_PLAY })
     // Nearly all rows have expired, which makes a scan of the table look cheapest.
     await pool.query(`insert into ${copies} select seq, 'c', seq, '{}' from ${schema}.seq_1_to_${EXPIRED}`)
     await pool.query(`insert into ${copies} values ('0', 'c', ${RECENT_MS}, '{}')`)
     await locker.beginTransaction()
     await locker.query(`select 1 from ${copies} where id = '0' and copy = 'c' for update`)
     await playerIn(open(), 'second')(1, true)
-    await until(() => countBefore(RECENT_MS), { is: 2 })
-    t.equal(await countBefore(RECENT_MS + 1), 3)
+    await until(() => countBefore(RECENT_MS), { is: DAYS_OF_PLAY + 1 })
+    t.equal(await countBefore(RECENT_MS + 1), DAYS_OF_PLAY + 2)
   },
 )
 
@@ -151,10 +151,12 @@ t.test(
         return result
       },
     }
-    await playerIn(postgresSaves(watching, table, { keepEarlier: {} }), 'steve')(0, true)
+    const stores = postgresSaves(watching, table, { keepEarlier: {} })
+    await playDaily(stores, 0)
+    await playerIn(stores, 'steve')(0, true)
     await until(() => batches.map(({ removed }) => removed), { is: [500, 500, 200] })
     for (const { plan } of batches) t.notMatch(plan, /Seq Scan/)
-    t.equal((await pool.query(`select 1 from ${copies}`)).rowCount, RECENT + 1)
+    t.equal((await pool.query(`select 1 from ${copies}`)).rowCount, RECENT + DAYS_OF_PLAY + 1)
   },
 )
 
@@ -193,6 +195,7 @@ t.test(
     t.equal((await client.query('commit')).command, 'COMMIT')
 
     await root.query(`grant select, insert, delete on ${copies} to ${schema}`)
+    await playDaily(stores, 20_000)
     await playerIn(stores, 'alex')(20_000, true)
     await until(async () => (await owned.earlier('steve')).length, {
       is: 0,
