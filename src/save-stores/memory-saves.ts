@@ -1,5 +1,6 @@
 import type { JointStore } from '../saves/groups/joint-store.js'
 import { type SaveStoresOptions, settingsOf } from './creation.js'
+import type { EarlierSavesPorts } from './earlier/earlier-saves.js'
 import { memoryHistory, type SaveHistory } from './earlier/save-history.js'
 import type { OwnSlot, SerialisedSave } from './save-slot.js'
 import { type ArchivingSaveStores, saveStores } from './save-stores.js'
@@ -47,6 +48,7 @@ export function linkedSaves(
   { saves, history }: MemoryTable,
   link: MemoryLink,
   options: SaveStoresOptions,
+  timeOfCopies?: EarlierSavesPorts,
 ): ArchivingSaveStores {
   const { retention } = settingsOf('memorySaves', options)
   const slotOf = (id: string): OwnSlot => ({
@@ -76,5 +78,5 @@ export function linkedSaves(
   }
   const records = { read: async () => ({ place: PLACE }) }
   const jointOf = (id: string) => ({ store: MEMORY, address: { saves, id, link } })
-  return saveStores({ slotOf, jointOf, records, list, history, retention })
+  return saveStores({ slotOf, jointOf, records, list, history, retention, timeOfCopies })
 }

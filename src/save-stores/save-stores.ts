@@ -20,7 +20,7 @@ import { collectingEarlier } from '../saves/writing/save-archive.js'
 import { carryingOver, findUnmoved } from './carry-over.js'
 import { deleteSave } from './delete-save.js'
 import type { Originals } from './earlier/copy-writer.js'
-import { EarlierSaves } from './earlier/earlier-saves.js'
+import { EarlierSaves, type EarlierSavesPorts } from './earlier/earlier-saves.js'
 import type { Retention } from './earlier/retention.js'
 import { memoryHistory, type SaveHistory } from './earlier/save-history.js'
 import { type FoundRecord, identify, probedStore, type StoreRecords } from './identity/store-records.js'
@@ -111,6 +111,8 @@ export interface ArchivingSaveStores extends ManagedSaveStores, Omit<SaveArchive
 interface StoreKind extends Originals {
   /** The default is the real one. */
   readonly environment?: Environment
+  /** The time in which copies are made, if it is not that of `environment`. */
+  readonly timeOfCopies?: EarlierSavesPorts | undefined
   /**
    * The save's address for an atomic write of several saves. Former stores play no part, since the login has moved the
    * save here by then.
@@ -137,7 +139,7 @@ const signalOf = (context?: Partial<SaveCallContext>) => context?.signal ?? new 
 export function saveStores(kind: StoreKind): ArchivingSaveStores {
   const { formerStoresOf = () => [], list, records, retention, history = memoryHistory(), slotOf } = kind
   const { environment = createRealEnvironment() } = kind
-  const earlier = new EarlierSaves(environment, history, kind, retention)
+  const earlier = new EarlierSaves(kind.timeOfCopies ?? environment, history, kind, retention)
   const probed = kind.tokens && probedStore(records, kind.tokens)
   async function* present(call: string, options: Partial<SaveCallContext>, withStates: boolean) {
     requireKnownOptions(call, options, { signal: true })

@@ -6,6 +6,7 @@ import { pause } from '../base/util/deadline.js'
 import { serverAccess } from '../node/access/server.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { MeshNode } from '../node/mesh-node.js'
+import type { EarlierSavesPorts } from '../save-stores/earlier/earlier-saves.js'
 import { linkedSaves, type MemoryTable, memoryTable } from '../save-stores/memory-saves.js'
 import { type GameOptions, GameServer, type SaveObserver } from '../server/game-server.js'
 import { storesIn } from '../server/open-stores.js'
@@ -162,9 +163,15 @@ export class TestMesh implements AsyncDisposable {
       inNetwork: (ms) => this.after(ms),
       inProcess: (ms) => pause(scheduler!, ms),
     })
+    // The stores are made before the process whose time they use.
+    const timeOfCopies: EarlierSavesPorts = {
+      clock: { monotonicMs: () => environment.clock.monotonicMs(), wallMs: () => environment.clock.wallMs() },
+      scheduler: { after: (ms, task) => scheduler!.after(ms, task), soon: (task) => scheduler!.soon(task) },
+      warn: (message) => alert({}, message),
+    }
     const open: SavePlace['open'] = (name, storeOptions) => {
       if (!this.#saves.has(name)) this.#saves.set(name, memoryTable())
-      return linkedSaves(this.#saves.get(name)!, link, storeOptions)
+      return linkedSaves(this.#saves.get(name)!, link, storeOptions, timeOfCopies)
     }
     const stores = storesIn({ defaultNames: FOLDERS, open }, game)
     const isFirst = (this.#servers.get(serverId)?.number ?? this.#servers.size) === 0
@@ -173,6 +180,7 @@ export class TestMesh implements AsyncDisposable {
     const node = await this.start(serverId, { ...kindFor({ found: isFirst, ...ofNode }), ...ofNode })
     const server = this.#server(serverId)
     const { scheduler } = server
+    const { alert, environment } = serverAccess(node)
     const started = new GameServer(node, game, { ...stores, observer })
     try {
       await this.passUntil(serverAccess(node).awaitFirstLoad(), { timeoutMs: START_TIMEOUT_MS })

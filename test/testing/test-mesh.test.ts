@@ -116,3 +116,25 @@ t.test('a call that waits while no time passes gets a hint', async (t) => {
   t.match(run('await receipt.durable'), /await mesh\.passUntil/)
   t.equal(run('await mesh.passUntil(receipt.durable); await mesh.stop()'), '')
 })
+
+t.test(
+  'the earlier saves of a virtual mesh set no real timer, which could warn after its stop',
+  async (t) => {
+    const timers = t.capture(globalThis, 'setTimeout', setTimeout)
+    const mesh = new TestMesh({ databaseMs: 20 })
+    const player = {
+      create: () => ({ bag: {} }),
+      inventory: (hero: { bag: Record<string, number> }) => hero.bag,
+    }
+    const server = await mesh.startServer('lobby', { player })
+    await mesh.passUntil(server.logIn('ann').then(({ session }) => session.close()))
+    t.equal((await mesh.passUntil(server.players.earlier('ann'))).length, 1)
+    await mesh.stop()
+    // The mesh's own time sets real timers only to let the process turn.
+    const others = timers().filter(({ stack }) => !stack?.includes('test-time'))
+    t.same(
+      others.map(({ args }) => args[1]),
+      [],
+    )
+  },
+)
