@@ -287,7 +287,7 @@ export class Saves {
   #admitStoresAgain(): void {
     const refused: string[] = []
     for (const session of [...this.sessions.all.values()]) {
-      if (!session.stores || !session.isInUse) continue
+      if (!session.stores || !(session.isOpening || session.isOpen)) continue
       try {
         this.#parts.admission.admit(session.key, session.stores)
       } catch (error) {

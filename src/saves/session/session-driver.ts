@@ -181,7 +181,9 @@ export class SessionDriver
   }
 
   get isInUse(): boolean {
-    return this.isOpening || this.isOpen
+    // The game will never get the session of a login that it has given up.
+    const isAbandoned = this.play === 'loading' && !this.isLent && this.options.signal?.aborted === true
+    return (this.isOpening || this.isOpen) && !isAbandoned
   }
 
   get isLent(): boolean {
