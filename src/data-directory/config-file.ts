@@ -2,6 +2,7 @@ import { isAbsolute, join } from 'node:path'
 import * as v from 'valibot'
 import { checkMetricItems, MAX_METRIC_ITEMS } from '../admin/http/metric-items.js'
 import { ConfigError } from '../base/model/errors.js'
+import { describeAll, MAX_NAMED_OPTIONS } from '../base/model/options.js'
 import { REMOVED_OPTIONS } from '../base/model/removed-options.js'
 import type { Disk } from '../base/ports/environment.js'
 import { decodeLeniently, decodeText, invalidLineIn } from '../base/util/decode-text.js'
@@ -164,14 +165,35 @@ export function checkConfig(
     return result.output
   }
   // A misspelt key also causes a missing one, and is the better thing to report.
-  const unknown = result.issues.find(({ expected, type }) => type === 'strict_object' && expected === 'never')
-  const issue = unknown ?? result.issues[0]
-  const key = v.getDotPath(issue) ?? ''
-  const line = lines?.has(key) ? ` (line ${lines.get(key)})` : ''
-  const meant = unknown && closestName(key, Object.keys(CONFIG_KEYS))
-  const hint = meant ? `Did you mean ${meant}?` : '`silo-mesh init --help` lists the keys'
-  const problem = unknown ? `${key}: unknown key${line}. ${hint}` : describeIssue(issue, 'the whole') + line
+  const lineOf = (key: string) => (lines?.has(key) ? ` (line ${lines.get(key)})` : '')
+  const describeKey = (key: string, shown: string) => {
+    const meant = closestName(key, Object.keys(CONFIG_KEYS))
+    const hint = meant ? `Did you mean ${meant}?` : '`silo-mesh init --help` lists the keys'
+    return `${shown}: unknown key${lineOf(key)}. ${hint}`
+  }
+  const unknown = unknownKeys(withoutRemovedKeys(value))
+  const [issue] = result.issues
+  const problem =
+    unknown.length > 0
+      ? describeAll(unknown, describeKey)
+      : describeIssue(issue, 'the whole') + lineOf(v.getDotPath(issue) ?? '')
   throw new ConfigError(`${configPath(dataDir)}: ${problem}`)
+}
+
+/** Valibot reports only the first unknown key of each object, so those that it has found are taken out of a copy until none is left. */
+function unknownKeys(value: unknown): string[] {
+  const rest: unknown = JSON.parse(JSON.stringify(value ?? null))
+  const keys: string[] = []
+  while (keys.length < MAX_NAMED_OPTIONS) {
+    const issue = v
+      .safeParse(schema, rest)
+      .issues?.find(({ expected, type }) => type === 'strict_object' && expected === 'never')
+    const place = issue?.path?.at(-1)
+    if (!issue || !place) break
+    keys.push(v.getDotPath(issue) ?? '')
+    Reflect.deleteProperty(place.input as object, place.key as string)
+  }
+  return keys
 }
 
 /** The node's options for a config file, checked. @throws ConfigError */

@@ -1,13 +1,13 @@
 import { placeOfSaves } from '../base/model/database-url/place.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
-import { describeUnknown } from '../base/model/options.js'
 import type { Environment } from '../base/ports/environment.js'
 import { checkClusterFile } from '../durable/commit/cluster-file.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import { PLANNED_KIND, type PlannedKind } from '../node/config/kinds.js'
 import { NODE_OPTIONS } from '../node/config/node-options.js'
+import { requireOptionsOf } from '../node/config/option-table.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
 import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
@@ -80,9 +80,7 @@ const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true
 
 /** The node would refuse an unknown option too, but could suggest only its own. @throws ConfigError */
 export function requireServerOptions(options: object): void {
-  const names = Object.keys({ ...OWN_OPTIONS, ...NODE_OPTIONS })
-  const unknown = Object.keys(options).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new ConfigError(`${unknown}: ${describeUnknown(unknown, names)}`)
+  requireOptionsOf(NODE_OPTIONS, options, Object.keys(OWN_OPTIONS))
 }
 
 /** Takes a game's description out of its options. @throws ConfigError */

@@ -4,6 +4,9 @@ import { REMOVED_OPTIONS } from './removed-options.js'
 
 /** A longer list would bury the name that is wrong. */
 const MAX_LISTED_OPTIONS = 8
+/** An object with more unknown names holds something else than options. */
+export const MAX_NAMED_OPTIONS = 20
+const MAX_SHOWN_LENGTH = 64
 
 /** The names of all options of a call. The compiler refuses a list that lacks one or has one too many. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>
@@ -20,10 +23,25 @@ export function requireKnownOptions<Options extends object>(
 ): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw new InvalidArgumentError(`${call}: an object of options expected`)
-  for (const name of Object.keys(given)) {
-    if (!Object.hasOwn(known, name))
-      throw new InvalidArgumentError(`${call}: unknown option ${name}; ${adviceOn(name, Object.keys(known))}`)
-  }
+  const unknown = Object.keys(given).filter((name) => !Object.hasOwn(known, name))
+  if (unknown.length === 0) return
+  const names = Object.keys(known)
+  const describe = (typed: string, shown: string) => `unknown option ${shown}; ${adviceOn(typed, names)}`
+  throw new InvalidArgumentError(`${call}: ${describeAll(unknown, describe)}`)
+}
+
+/** Names all wrong options in one message, so that nobody needs a restart for each. `shown` is the name, cut to a readable length. */
+export function describeAll(
+  wrong: readonly string[],
+  describe: (typed: string, shown: string) => string,
+): string {
+  const sentences = wrong
+    .slice(0, MAX_NAMED_OPTIONS)
+    .map((typed) =>
+      describe(typed, typed.length > MAX_SHOWN_LENGTH ? `${typed.slice(0, MAX_SHOWN_LENGTH)}…` : typed),
+    )
+  if (wrong.length > MAX_NAMED_OPTIONS) sentences.push(`and ${wrong.length - MAX_NAMED_OPTIONS} more`)
+  return sentences.join('\n')
 }
 
 /** Completes the words "typed:", for an option that is not among `names`. */

@@ -36,6 +36,11 @@ interface Header {
 const DELIMITERS = [',', ';', '\t', '|']
 /** How many lines of titles and notes may stand above the header. */
 const HEADER_WITHIN = 50
+/** A longer line is no header. Each line that may be one is parsed once for every delimiter. */
+const MAX_HEADER_LENGTH = 65_536
+/** Several times the longest item with all its quotes escaped, which leaves room for columns that are ignored. */
+const MAX_LINE_LENGTH = 4_000_000
+const LINE = /[^\r\n]*(?:\r\n?|\n|$)/g
 const ALIASES: Readonly<Record<string, Column>> = { amount: 'quantity', count: 'quantity', qty: 'quantity' }
 const NO_OBJECT =
   'it is not one JSON object: write each on one line, without comments, trailing commas or NaN, as jq -c does'
@@ -50,13 +55,14 @@ const CSV: Options = {
   record_delimiter: ['\r\n', '\n', '\r'],
 }
 
-/** Recognises the format by the content. @throws UsageError if the file has no usable header */
+/** Recognises the format by the content. @throws UsageError if the file has no usable header, or a line that is too long */
 export function openRows(text: string, isEscaped: boolean): RowSource {
   if (!/\S/.test(text)) throw new UsageError('the file is empty: check the command that wrote it')
   if (/^\s*\[\s*[{\]]/.test(text))
     throw new UsageError(
       "this is a JSON array, and one object on each line is expected: convert it with jq -c '.[]'",
     )
+  requireShortLines(text)
   const header = /^\s*\{/.test(text) ? undefined : findHeader(text)
   if (header) return csv(text, header)
   // This includes JSON lines below a comment or a heading, which is then named as a bad line.
@@ -64,6 +70,18 @@ export function openRows(text: string, isEscaped: boolean): RowSource {
   throw new UsageError(
     `there is no header within the first ${HEADER_WITHIN} lines: one line must name the columns storage, item and quantity, and optionally world`,
   )
+}
+
+/** @throws UsageError */
+function requireShortLines(text: string): void {
+  let line = 0
+  for (const { 0: content } of text.matchAll(LINE)) {
+    line += 1
+    if (content.length > MAX_LINE_LENGTH)
+      throw new UsageError(
+        `line ${line}: it has ${content.length} characters, and at most ${MAX_LINE_LENGTH} are read. Check that this is the right file, and that each row has a line of its own`,
+      )
+  }
 }
 
 function columnOf(heading: string): Column | undefined {
@@ -136,8 +154,9 @@ function csv(text: string, { delimiter, end, headings, line: headerLine }: Heade
 /** Finds the first line that names at least two columns, with whichever delimiter. */
 function findHeader(text: string): Header | undefined {
   let line = 0
-  for (const { 0: content, index } of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
+  for (const { 0: content, index } of text.matchAll(LINE)) {
     if (++line > HEADER_WITHIN) break
+    if (content.length > MAX_HEADER_LENGTH) continue
     for (const delimiter of DELIMITERS) {
       const headings = cellsOf(content, delimiter)
       if (headings.filter(columnOf).length >= 2)

@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { InvalidArgumentError } from '../../base/model/errors.js'
+import { MAX_ITEM_TEXT_LENGTH } from '../../base/model/items/item-printer.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
 import { MAX_COUNTED_KINDS } from '../../items/checkpoints/core/lacked-moves.js'
 import type { MeshNode } from '../../node/mesh-node.js'
@@ -383,7 +384,7 @@ export const saveOperations = {
     input: {
       session: v.string(),
       surplus: reported(
-        v.strictObject({ item: v.string(), amount: whole }),
+        v.strictObject({ item: v.pipe(v.string(), v.maxLength(MAX_ITEM_TEXT_LENGTH)), amount: whole }),
         'By the name of an item, how many more the stored save has than it should, or fewer if negative.',
       ),
     },

@@ -3,6 +3,7 @@ import { endOfItemId } from '../../base/model/items/item-id.js'
 import { type DefinitionLookup, parseItemKey } from '../../base/model/items/item-key.js'
 import { namesOf } from '../../base/model/items/item-label.js'
 import { definitionHash } from '../../base/model/items/large-item.js'
+import { normalisedText } from '../../base/util/normalised-text.js'
 import type { EntryRow } from '../../state/model/rows.js'
 import type { CellTable } from '../../state/table/cell-table.js'
 import type { RowHolder } from '../../state/table/row-holders.js'
@@ -76,8 +77,7 @@ export class SearchIndex implements RowHolder {
 
 /** Going through upper case makes "ß" equal "ss". The final sigma is the one letter that still depends on its position. */
 function fold(text: string): string {
-  return text
-    .normalize('NFKC')
+  return normalisedText(text, 'NFKC')
     .toUpperCase()
     .toLowerCase()
     .replaceAll('ς', 'σ')

@@ -1,3 +1,4 @@
+import { normalisedText } from '../../base/util/normalised-text.js'
 import type { Lock, LockOptions } from '../../base/model/lock.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -23,7 +24,7 @@ export class LockGroup {
     options: LockOptions = {},
   ): Promise<Value> {
     return this.#core.registry.locks.executeAtomic(
-      typeof key === 'string' ? key.normalize('NFC') : key,
+      typeof key === 'string' ? normalisedText(key, 'NFC') : key,
       operation,
       options,
     )

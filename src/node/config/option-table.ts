@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
-import { describeUnknown } from '../../base/model/options.js'
+import { describeAll, describeUnknown } from '../../base/model/options.js'
 
 /** The fields common to every row of an option table. */
 interface OptionText {
@@ -80,7 +80,36 @@ export type Config<T> = {
 export function readOptions<const T>(table: T, given: unknown): Config<T> {
   const result = v.safeParse(schemaOf(table as Table), given)
   if (result.success) return result.output as Config<T>
+  // A misspelt option also causes a missing one, and is the better thing to report.
+  requireOptionsOf(table as Table, given)
   throw new ConfigError(describeIssue(result.issues[0], 'options'))
+}
+
+/** Names all options and fields that are neither in the table nor among `others`. @throws ConfigError */
+export function requireOptionsOf(table: Table, given: unknown, others: readonly string[] = []): void {
+  const unknown = new Map(unknownOptions(table, given, others))
+  if (unknown.size === 0) return
+  const describe = (path: string, shown: string) => {
+    const { name, names } = unknown.get(path)!
+    return `${shown}: ${describeUnknown(name, names)}`
+  }
+  throw new ConfigError(describeAll([...unknown.keys()], describe))
+}
+
+/** Yields the path of each unknown option, with the names that are known in its place. Valibot stops at the first of an object. */
+function* unknownOptions(
+  table: Table,
+  given: unknown,
+  others: readonly string[] = [],
+): Generator<[path: string, { name: string; names: readonly string[] }]> {
+  if (typeof given !== 'object' || given === null || Array.isArray(given) || ArrayBuffer.isView(given)) return
+  const names = [...others, ...Object.keys(table)]
+  for (const [name, value] of Object.entries(given)) {
+    if (!names.includes(name)) yield [name, { name, names }]
+    const row = Object.hasOwn(table, name) && !others.includes(name) ? table[name] : undefined
+    if (!row || !('fields' in row) || (row.instance && v.is(row.instance, value))) continue
+    for (const [path, found] of unknownOptions(row.fields, value)) yield [`${name}.${path}`, found]
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 import { serverOfReplica } from '../../base/model/identity.js'
 import { canonicalItemKey } from '../../base/model/items/item-key.js'
+import { normalisedText } from '../../base/util/normalised-text.js'
 import { inSlices } from '../../base/util/slices.js'
 import { partitionOfWorld, SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind } from '../../state/model/cell.js'
@@ -23,7 +24,7 @@ export async function pageOfStorages(
   core: ScannedNode,
   { search = '', after = '', limit }: { search?: string; after?: string; limit: number },
 ): Promise<{ storages: Listed[]; total: number; next: string | undefined }> {
-  const wanted = search.normalize('NFC').toLowerCase()
+  const wanted = normalisedText(search, 'NFC').toLowerCase()
   const page: { cursor: string; listed: Listed }[] = []
   let total = 0
   let following = 0

@@ -57,3 +57,13 @@ t.test('an object whose contents JSON would drop is refused, unless it has a toJ
   const saved = Object.assign(new Wallet(), { toJSON: () => 100 })
   t.equal(strictJson([saved, new Point(), new (class {})(), Object.create(null)]), '[100,{"x":1},{},{}]')
 })
+
+t.test('a state that is nested too deeply is refused with its place', async (t) => {
+  let chain = {}
+  for (let depth = 0; depth < 100_000; depth++) chain = { next: chain }
+  t.throws(() => strictJson({ quests: chain }), {
+    code: 'INVALID_ARGUMENT',
+    message: /"quests\.next.*…" is nested more than 500 levels deep/,
+  })
+  t.throws(() => strictJson({ toJSON: () => new Array(-1) }), RangeError, "the game's own error stays")
+})

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import t from 'tap'
 import { silentLogger } from '../../../src/base/model/logger.js'
+import { requireKnownOptions } from '../../../src/base/model/options.js'
 import { REMOVED_OPTIONS } from '../../../src/base/model/removed-options.js'
 import {
   editConfig,
@@ -15,6 +16,7 @@ import { NODE_OPTIONS } from '../../../src/node/config/node-options.js'
 import { idleVariables, readVariables, variableOf } from '../../../src/node/config/variables.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
+import { requireServerOptions } from '../../../src/server/settings.js'
 import { virtualMesh } from '../virtual-mesh.js'
 
 const NAMES = { clusterId: 'sky', serverId: 'one', secret: new Uint8Array(32) }
@@ -83,6 +85,21 @@ t.test('the error for an unknown option names it, and no crowd of others', async
   t.throws(() => check({ xyzzy: 1 }), /^xyzzy: there is no such option; see docs\/reference\/options\.md$/)
   t.throws(() => check({ datadir: 'x' }), /^datadir: there is no such option; did you mean dataDir\?$/)
   t.throws(() => check({ listen: { host: 'a', port: 1, tls: true } }), /^listen\.tls: .* are host, port$/)
+})
+
+t.test('all removed and unknown options are named at once', async (t) => {
+  const wrong = { defaults: '0.10', datadir: 'x', listen: { host: 'a', port: 1, tls: true, ipv6: true } }
+  const ofNode = /^defaults: .*remove it\ndatadir: .*dataDir\?\nlisten\.tls: .*\nlisten\.ipv6: .*$/
+  t.throws(() => check(wrong), ofNode)
+  t.throws(() => requireServerOptions({ ...wrong, saves: 'saves' }), ofNode)
+  t.throws(
+    () => checkFile({ peer: [], colour: 1, ledger: { size: 1 } }),
+    /(?=.*peer:)(?=.*colour:)(?=.*ledger\.size:)/s,
+  )
+  const ofCall = (given: object) => () => requireKnownOptions('call', given, {})
+  t.throws(ofCall({ refuseOutdated: 1, refuseMissing: 1 }), /refuseOutdated; .*\n.*refuseMissing; /)
+  t.throws(ofCall({ ['x'.repeat(1_000)]: 1 }), /option x{64}…;/)
+  t.throws(ofCall({ ...Array.from({ length: 1_000 }, () => 1) }), /\nand 980 more$/)
 })
 
 t.test('a removed option is refused, and its variable causes a warning', async (t) => {

@@ -11,6 +11,11 @@ export const PLAIN_ITEM_ID = /^[a-z0-9_.-]+:[a-z0-9_./-]+$/
 const NAMESPACE = /^[a-z0-9_.-]+$/
 const PATH = /^[a-z0-9_./-]+$/
 const PATH_WITH_CAPITALS = /^[A-Za-z0-9_./-]+$/
+/**
+ * Composing accents takes quadratic time, so a longer name is refused before that. It joins at most four characters into one,
+ * so none of those would fit into a key.
+ */
+const MAX_NAME_READ = 4_000
 /** Matches the id at the start of a key, if it has quotes. */
 const QUOTED_ID = /^[^"{]*"(?:[^"\\]|\\.)*"/
 /** Matches the text before an item's data or the quoted part of its id. */
@@ -27,8 +32,11 @@ export function readItemId(scanner: ItemScanner, namespace: string): string {
   if (scanner.text[scanner.offset] !== '"') return itemId(bare, namespace, scanner, start)
   const colon = bare.indexOf(':')
   if (bare !== '' && colon !== bare.length - 1) scanner.fail("':' expected before the quotes of an id")
+  const given = scanner.string()
+  if (given.length > MAX_NAME_READ)
+    scanner.fail(`the name in quotes has ${given.length} characters, and no id can have a thousand`, start)
   // Accented letters have two encodings, which look alike.
-  const name = scanner.string().normalize('NFC')
+  const name = given.normalize('NFC')
   if (name === '') scanner.fail('the name in quotes is empty', start)
   const own = colon < 0 ? namespace : bare.slice(0, colon)
   if (!NAMESPACE.test(own)) scanner.fail(`${quoted(own)} is no namespace: a-z 0-9 _ . - are`, start)
