@@ -212,6 +212,7 @@ const HISTORIES = [
   'saves/session-limit',
   'saves/stalled-owner',
   'saves/store-outage',
+  'saves/wrong-clock',
   'items/withdrawals/core/settlement',
   'mesh/gossip/core/catch-ups',
   'mesh/gossip/core/history',
