@@ -6,7 +6,9 @@ import { TestMesh } from '../../src/testing.js'
 import type { VirtualClock } from '../../src/virtual/clock.js'
 
 const DAY_MS = 86_400_000
-const GAME = { player: { create: () => ({ bag: {} }), inventory: (hero: { bag: Record<string, number> }) => hero.bag } }
+const GAME = {
+  player: { create: () => ({ bag: {} }), inventory: (hero: { bag: Record<string, number> }) => hero.bag },
+}
 
 async function network(t: Test, names: readonly string[]) {
   const mesh = new TestMesh()
@@ -33,19 +35,22 @@ async function network(t: Test, names: readonly string[]) {
 }
 
 for (const days of [46, -46])
-  t.test(`a lone server that is off by ${days} days keeps the earlier saves, also after a restart`, async (t) => {
-    const { copiesOf, jump, restart, visit } = await network(t, ['lone'])
-    await visit(0, 'ann')
-    jump(0, days)
-    await visit(0, 'bob')
-    t.equal(await copiesOf('ann'), 1)
-    await restart(0)
-    await visit(0, 'bob')
-    t.equal(await copiesOf('ann'), 1)
-    jump(0, -days)
-    await visit(0, 'eve')
-    t.same([await copiesOf('ann'), await copiesOf('bob')], [1, 2])
-  })
+  t.test(
+    `a lone server that is off by ${days} days keeps the earlier saves, also after a restart`,
+    async (t) => {
+      const { copiesOf, jump, restart, visit } = await network(t, ['lone'])
+      await visit(0, 'ann')
+      jump(0, days)
+      await visit(0, 'bob')
+      t.equal(await copiesOf('ann'), 1)
+      await restart(0)
+      await visit(0, 'bob')
+      t.equal(await copiesOf('ann'), 1)
+      jump(0, -days)
+      await visit(0, 'eve')
+      t.same([await copiesOf('ann'), await copiesOf('bob')], [1, 2])
+    },
+  )
 
 t.test('earlier saves expire after eight days of play', async (t) => {
   const { copiesOf, jump, visit } = await network(t, ['lone'])

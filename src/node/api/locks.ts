@@ -1,5 +1,5 @@
-import { normalisedText } from '../../base/util/normalised-text.js'
 import type { Lock, LockOptions } from '../../base/model/lock.js'
+import { normalisedText } from '../../base/util/normalised-text.js'
 import type { NodeCore } from '../node-core.js'
 
 /** `node.locks`: mesh-wide locks with a lease and a fencing token. Strongly consistent. */
