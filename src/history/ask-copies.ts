@@ -1,8 +1,13 @@
 import type { Limit } from '../base/util/deadline.js'
-import { grouped } from '../base/util/grouped.js'
 import type { LedgerGroup } from '../durable/ledger/entry.js'
 import { askLedger } from './ask-ledger.js'
-import { type CopyPart, isInShare, isSuppliedElsewhere, rangesOf } from './core/copy-parts.js'
+import {
+  type CopyPart,
+  isInShare,
+  isSuppliedElsewhere,
+  rangesOf,
+  sumQuestionsFor,
+} from './core/copy-parts.js'
 import type { LedgerSearch } from './core/search.js'
 import type { HistoryParts } from './history-parts.js'
 import type { ServerLedger } from './mesh-ledger.js'
@@ -30,9 +35,8 @@ export async function askCopies(
   if (!groupBy) return [{ ...(await ask(parts)), isRepeat: (entry) => isSuppliedElsewhere(parts, entry) }]
   // A sum has no position, so each share needs a question of its own. A keeper answers one of them at a time.
   const answers: ServerLedger[] = []
-  for (const alike of grouped(parts, ({ share }) => JSON.stringify(share ?? null)).values()) {
-    const { share } = alike[0]!
-    const answer = await ask(alike, share ? [...new Set([...groupBy, 'storage' as const])] : groupBy)
+  for (const { parts: asked, share } of sumQuestionsFor(parts)) {
+    const answer = await ask(asked, share ? [...new Set([...groupBy, 'storage' as const])] : groupBy)
     answers.push(withSumsOf(share, answer))
     if (!answer.details) break
   }

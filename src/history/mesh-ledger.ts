@@ -93,15 +93,20 @@ export function mergeLedgers(
   const topOf = ({ entries, left }: (typeof piles)[number]) => entries[left - 1]
   const origins = new Map<MeshLedgerEntry, Pick<StoredEntry, 'origin' | 'place' | 'unsure'>>()
   while (origins.size < limit) {
-    const pile = piles.reduce((newest, each) => (isOlder(topOf(each), topOf(newest)) ? newest : each))
-    if (pile.left === 0) break
-    const entry = pile.entries[--pile.left]!
-    const origin = entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
-    const serverId = origin ? serverOfRun(origin.run) : pile.serverId
-    if (!pile.isRepeat?.(entry))
+    const newest = piles.reduce((best, each) => (isOlder(topOf(each), topOf(best)) ? best : each))
+    if (newest.left === 0) break
+    // A line leaves all answers that have it at once, or its repeat could end the page before it.
+    const holders = piles.filter((pile) => pile === newest || isSameLine(topOf(pile), topOf(newest)))
+    for (const pile of holders) {
+      const entry = pile.entries[--pile.left]!
+      if (pile.isRepeat?.(entry)) continue
+      const origin =
+        entry.origin ?? originIn(pile.details?.runs ?? [], pile.details?.positions[pile.left] ?? 0)
+      const serverId = origin ? serverOfRun(origin.run) : pile.serverId
       origins.set({ ...shownEntry(entry), serverId }, { origin, place: entry.place, unsure: entry.unsure })
+    }
     // That server's next line may be newer than all that are left here.
-    if (pile.left === 0 && pile.details?.hasOlder) break
+    if (holders.some(({ details, left }) => left === 0 && details?.hasOlder)) break
   }
   const cursor = copyOfCursor(before)
   const servers = piles.map(({ details, left, ...pile }) => {
@@ -126,6 +131,11 @@ function isOlder(entry: StoredEntry | undefined, other: StoredEntry | undefined)
   if (entry.origin && entry.origin.run === other.origin?.run)
     return entry.origin.position < other.origin.position
   return entry.timeMs < other.timeMs
+}
+
+function isSameLine(entry: StoredEntry | undefined, other: StoredEntry | undefined): boolean {
+  if (!entry?.origin || !other?.origin) return false
+  return entry.origin.run === other.origin.run && entry.origin.position === other.origin.position
 }
 
 /** Adds up the servers' sums. An item counts under its present key. */

@@ -51,11 +51,12 @@ export async function surveyOf(
   const own = new Map(answers.map(({ details, serverId }) => [serverId, details?.runs]))
   const departures = departuresOf(core)
   const removedBeforeMs = Math.max(0, ...keepers.map(({ details }) => details?.copiesSinceMs ?? 0))
+  const hosted = new Map([...core.directory.all()].map(([serverId, { worlds }]) => [serverId, worlds]))
   const histories = new Map<string, ServerHistory>()
   for (const serverId of new Set([...copies.keys(), ...departures.keys(), ...stops.keys()])) {
     const facts = { own: own.get(serverId), copies: copies.get(serverId) ?? new Map(), removedBeforeMs }
     const ends = { departure: departures.get(serverId), stop: stops.get(serverId) }
-    histories.set(serverId, historyOf({ ...facts, ...ends, preferred: preferredFor(serverId) }))
+    histories.set(serverId, historyOf({ ...facts, ...ends, hosted, preferred: preferredFor(serverId) }))
   }
   return { answers, stops, histories }
 }

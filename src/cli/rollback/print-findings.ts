@@ -18,7 +18,7 @@ const DOUBTS: Readonly<Record<string, string>> = {
   'copy-only':
     'has lost ledger lines that only a keeper has. `ledger --all` shows them, but they are not rolled back',
   uncopied:
-    'is gone, and its copy lacks the lines of its machines, or of worlds that none of its keepers hosts',
+    'is gone, and its copy lacks the lines of its machines, or it wrote in worlds of which no keeper has all lines',
   provisional: 'is gone, and its provisional withdrawals that were still open are left out',
 }
 const SKIPPED = {

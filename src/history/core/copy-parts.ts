@@ -2,6 +2,7 @@
  * A keeper leaves the lines of a world that it does not host out of its copy, so the copies of one stretch of a ledger may
  * differ. This gives the lines of each world one source that has them.
  */
+import { grouped } from '../../base/util/grouped.js'
 import type { CopiedSpan, Positions, RunRanges } from '../../durable/ledger/core/spans.js'
 import type { StoredEntry } from '../../durable/ledger/entry.js'
 
@@ -9,24 +10,28 @@ import type { StoredEntry } from '../../durable/ledger/entry.js'
 export interface HeldSpan {
   readonly keeper: string
   readonly span: CopiedSpan
+  /** The worlds that any of this keeper's spans of the same replica lacks. */
+  readonly lacksInReplica: ReadonlySet<string>
+  /** The worlds that the keeper hosts now. */
+  readonly hosted: readonly string[]
 }
 
 /** Lines to be read from a keeper. */
-export interface CopyPart extends HeldSpan {
+export interface CopyPart extends Pick<HeldSpan, 'keeper' | 'span'> {
   readonly positions: Positions
   /** Set if several keepers supply these positions. This one then supplies either only those worlds, or all but them. */
   readonly share?: { readonly only: readonly string[] } | { readonly except: readonly string[] }
-  /** The worlds of which no keeper is known to have all lines at these positions. */
+  /** The worlds in its share of which no keeper is known to have all lines at these positions. */
   readonly lacksWorlds: readonly string[]
 }
 
-/** The parts that supply some positions of a span. They turn to the other copies only for the worlds that the span lacks. */
+/** The parts that supply some positions of a span. They turn to the other copies only for the worlds that its keeper lacks. */
 export function partsFor(first: HeldSpan, positions: Positions, all: readonly HeldSpan[]): CopyPart[] {
-  if (first.span.lacksWorlds.length === 0) return [{ ...first, positions, lacksWorlds: [] }]
+  if (first.lacksInReplica.size === 0) return shareOut(positions, first, [])
   const others = all.filter(({ span }) => span.run.id === first.span.run.id && span !== first.span)
   return cutAtEnds(positions, others).flatMap((piece) => {
     const covering = others.filter(({ span }) => span.after <= piece[0] && piece[1] <= span.upTo)
-    return shareOut(piece, [first, ...covering])
+    return shareOut(piece, first, covering)
   })
 }
 
@@ -39,23 +44,33 @@ function cutAtEnds([after, upTo]: Positions, others: readonly HeldSpan[]): Posit
   return ends.slice(1).map((end, index) => [ends[index]!, end])
 }
 
-/** The fullest copy supplies all that it can, so that mostly one keeper is enough. */
-function shareOut(positions: Positions, holders: readonly HeldSpan[]): CopyPart[] {
-  const lackCountOf = ({ span }: HeldSpan) => span.lacksWorlds.length
-  const fullest = holders.reduce((best, each) => (lackCountOf(each) < lackCountOf(best) ? each : best))
-  const wanted = fullest.span.lacksWorlds
-  const supplierOf = (world: string) => holders.find(({ span }) => !span.lacksWorlds.includes(world))
-  const lacksWorlds = wanted.filter((world) => supplierOf(world) === undefined)
-  // A keeper that has hosted a world for a while has some of its lines, which must not be read twice.
-  const except = wanted.filter((world) => !lacksWorlds.includes(world))
-  const additions = holders.flatMap((holder): CopyPart[] => {
-    const only = except.filter((world) => supplierOf(world) === holder)
-    return only.length > 0 ? [{ ...holder, positions, share: { only }, lacksWorlds: [] }] : []
+/**
+ * The first keeper supplies all that it has, even if another has more. Its copy may come to lack a world between two pages, and
+ * the lines that it has supplied must not then come again from another.
+ */
+function shareOut(positions: Positions, first: HeldSpan, others: readonly HeldSpan[]): CopyPart[] {
+  const supplierOf = (world: string) =>
+    others.reduce((best, each) => (rankFor(world, each) < rankFor(world, best) ? each : best), first)
+  const partOf = ({ keeper, span }: HeldSpan, share: CopyPart['share']): CopyPart => ({
+    keeper,
+    span,
+    positions,
+    ...(share && { share }),
+    lacksWorlds: span.lacksWorlds.filter((world) => isInShare(share, world)),
   })
-  return [
-    ...additions,
-    { ...fullest, positions, ...(except.length > 0 && { share: { except } }), lacksWorlds },
-  ]
+  // A keeper that has hosted a world for a while has some of its lines, which must not be read twice.
+  const except = [...first.lacksInReplica].filter((world) => supplierOf(world) !== first)
+  const additions = [...grouped(except, supplierOf)].map(([holder, only]) => partOf(holder, { only }))
+  return [...additions, partOf(first, except.length > 0 ? { except } : undefined)]
+}
+
+/** The lowest rank supplies a world. */
+function rankFor(world: string, { hosted, lacksInReplica, span }: HeldSpan): number {
+  // An undo may lie in a later run than its operation, and sums pair the two only if one keeper supplies both.
+  if (!lacksInReplica.has(world)) return 0
+  if (!span.lacksWorlds.includes(world)) return 1
+  // A keeper that has added the world during the span has the lines since then.
+  return hosted.includes(world) ? 2 : 3
 }
 
 /** Whether a share has the lines of a world, or without one the gaps and the lines of shared storages. */
@@ -63,6 +78,24 @@ export function isInShare(share: CopyPart['share'], world: string | undefined): 
   if (share === undefined) return true
   if ('only' in share) return world !== undefined && share.only.includes(world)
   return world === undefined || !share.except.includes(world)
+}
+
+/**
+ * Divides the parts of one keeper into the questions for its sums. Each world lies in the share of one question, which has all
+ * parts that supply it, because a keeper pairs an undo with its operation only within a question.
+ */
+export function sumQuestionsFor(
+  parts: readonly CopyPart[],
+): { parts: CopyPart[]; share: CopyPart['share'] }[] {
+  const named = new Set(
+    parts.flatMap(({ share }) => (!share ? [] : 'only' in share ? share.only : share.except)),
+  )
+  const partsWith = (world: string | undefined) => parts.filter(({ share }) => isInShare(share, world))
+  const alike = grouped(named, (world) => parts.map(({ share }) => isInShare(share, world)).join())
+  return [
+    { parts: partsWith(undefined), share: named.size > 0 ? { except: [...named] } : undefined },
+    ...[...alike.values()].map((only) => ({ parts: partsWith(only[0]), share: { only } })),
+  ].filter((question) => question.parts.length > 0)
 }
 
 /** Whether an entry that the keeper of these parts has returned is left to another keeper. */

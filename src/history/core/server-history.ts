@@ -35,6 +35,8 @@ export interface HistoryFacts {
   readonly removedBeforeMs?: number
   /** The keeper whose copies come first, however far they reach. */
   readonly preferred?: string | undefined
+  /** By keeper, the worlds that it hosts now. */
+  readonly hosted?: ReadonlyMap<string, readonly string[]>
 }
 
 export interface ServerHistory {
@@ -73,6 +75,7 @@ export function overlaps(
 
 function sourcesOf({
   copies,
+  hosted,
   own = [],
   preferred,
 }: HistoryFacts): Pick<ServerHistory, 'firstKeeper' | 'parts'> {
@@ -83,20 +86,29 @@ function sourcesOf({
   // Each replica is judged alone, or a later server of the name would change the sources between two pages.
   const keepers = [...copies]
     .flatMap(([keeper, all]) =>
-      [...grouped(all, ({ run }) => run.replica).values()].map((spans) => ({
-        keeper,
-        spans,
-        reachMs: keeper === preferred ? Number.MAX_SAFE_INTEGER : latestMs(spans),
-      })),
+      [...grouped(all, ({ run }) => run.replica).values()].map((spans) => {
+        const lacksInReplica = new Set(spans.flatMap(({ lacksWorlds }) => lacksWorlds))
+        return {
+          keeper,
+          heldSpans: spans.map((span) => ({
+            keeper,
+            span,
+            lacksInReplica,
+            hosted: hosted?.get(keeper) ?? [],
+          })),
+          reachMs: keeper === preferred ? Number.MAX_SAFE_INTEGER : latestMs(spans),
+        }
+      }),
     )
     .sort((left, right) => right.reachMs - left.reachMs || left.keeper.localeCompare(right.keeper))
   const stretches: { readonly held: HeldSpan; readonly positions: Positions }[] = []
-  for (const { keeper, spans } of keepers) {
-    for (const span of spans) {
+  for (const { heldSpans } of keepers) {
+    for (const held of heldSpans) {
+      const { span } = held
       const others = taken.get(span.run.id) ?? []
       const free = others.reduce(without, span.after < span.upTo ? [[span.after, span.upTo] as const] : [])
       taken.set(span.run.id, [...others, ...free])
-      for (const positions of free) stretches.push({ held: { keeper, span }, positions })
+      for (const positions of free) stretches.push({ held, positions })
     }
   }
   stretches.sort(
@@ -104,9 +116,9 @@ function sourcesOf({
       compareRuns(left.held.span.run, right.held.span.run) || left.positions[0] - right.positions[0],
   )
   // This order does not depend on how far the copies reach, which may change between two pages.
-  const all = [...copies]
-    .sort(([left], [right]) => left.localeCompare(right))
-    .flatMap(([keeper, spans]) => spans.map((span) => ({ keeper, span })))
+  const all = keepers
+    .flatMap(({ heldSpans }) => heldSpans)
+    .sort((left, right) => left.keeper.localeCompare(right.keeper))
   return {
     parts: stretches.flatMap(({ held, positions }) => partsFor(held, positions, all)),
     firstKeeper: stretches.at(-1)?.held.keeper,

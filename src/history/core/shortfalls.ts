@@ -28,7 +28,7 @@ export interface LedgerSource {
   readonly missing?: readonly LedgerPeriod[]
   /** Set if those copies lack the lines of its machines, which are never copied. */
   readonly lacksMachines?: boolean
-  /** The worlds whose lines those copies lack, because no keeper that has answered hosts them. */
+  /** The worlds of which those copies lack lines, because no keeper that has answered hosted them all the time. */
   readonly lacksWorlds?: readonly string[]
   /**
    * Set if the search reaches back further than its ledger: the time before which it has removed its lines. In a search by scope,
@@ -46,7 +46,7 @@ export interface LedgerShortfall {
    * - 'no-ledger', 'truncated': as in `LedgerSource.state`.
    * - 'removed': the server has removed these lines for their age.
    * - 'lost': the lines of a server that is gone, or whose directory was replaced, may have reached no keeper.
-   * - 'machines', 'worlds': the copies lack the lines of machines, or of worlds that none of their keepers hosts.
+   * - 'machines', 'worlds': the copies lack the lines of machines, or lines of worlds that no keeper hosted all the time.
    */
   readonly cause: 'away' | 'no-ledger' | 'truncated' | 'removed' | 'lost' | 'machines' | 'worlds'
   /** The time of which lines may be missing, by that server's clock. Undefined if that may be any time. */
@@ -82,10 +82,7 @@ export function shortfallsOf(source: LedgerSource): LedgerShortfall[] {
     })
   if (lacksMachines) add('machines', 'had machines, whose lines are not copied')
   if (lacksWorlds)
-    add(
-      'worlds',
-      `had lines in worlds that none of its keepers hosts, which are missing: ${lacksWorlds.join(', ')}`,
-    )
+    add('worlds', `wrote in worlds of which no keeper has all lines: ${lacksWorlds.join(', ')}`)
   return shortfalls
 }
 

@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { CopiedSpan, OwnRun, Run } from '../../../src/durable/ledger/core/spans.js'
+import { sumQuestionsFor } from '../../../src/history/core/copy-parts.js'
 import { continues, nextBatch } from '../../../src/history/core/passing.js'
 import { type HistoryFacts, historyOf } from '../../../src/history/core/server-history.js'
 
@@ -103,11 +104,29 @@ t.test('each world of a stretch has one keeper, and only what all of them lack i
       ({ span: _, ...part }) => part,
     )
   t.strictSame(partsOf({ a: lacking(9, 'nether'), b: lacking(7) }), [
-    { keeper: 'b', positions: [0, 7], lacksWorlds: [] },
+    { keeper: 'b', positions: [0, 7], share: { only: ['nether'] }, lacksWorlds: [] },
+    { keeper: 'a', positions: [0, 7], share: { except: ['nether'] }, lacksWorlds: [] },
     { keeper: 'a', positions: [7, 9], lacksWorlds: ['nether'] },
   ])
   t.strictSame(partsOf({ a: lacking(9, 'nether', 'sky'), b: lacking(9, 'end', 'sky') }), [
     { keeper: 'b', positions: [0, 9], share: { only: ['nether'] }, lacksWorlds: [] },
     { keeper: 'a', positions: [0, 9], share: { except: ['nether'] }, lacksWorlds: ['sky'] },
   ])
+})
+
+t.test('the sums of each world are one question to a keeper, although its shares differ', async (t) => {
+  const lacking = { ...span(FIRST, 0, 9), lacksWorlds: ['nether'] }
+  const copies = new Map([
+    ['a', [lacking, span({ ...SECOND, replica: FIRST.replica }, 0, 20)]],
+    ['b', [span(FIRST, 0, 9)]],
+  ])
+  const { parts } = historyOf({ own: undefined, departure: undefined, copies })
+  const questions = sumQuestionsFor(parts.filter(({ keeper }) => keeper === 'a'))
+  t.strictSame(
+    questions.map(({ parts, share }) => ({ share, runs: parts.map(({ span }) => span.run.id) })),
+    [
+      { share: { except: ['nether'] }, runs: [FIRST.id, SECOND.id] },
+      { share: { only: ['nether'] }, runs: [SECOND.id] },
+    ],
+  )
 })
