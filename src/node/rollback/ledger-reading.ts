@@ -36,7 +36,10 @@ export interface ReadingParts {
   readonly askKeeper: (keeper: string, search: LedgerSearch) => Promise<ServerLedger>
 }
 
+export type Cut = Pick<Cover, 'skipped' | 'untilMs'>
+
 type Visit = (line: StoredLine) => unknown
+type EntryVisit = (entry: StoredEntry) => unknown
 
 /** Reads the history of one server name for a plan: the ledger of the member that has it, and the copies of retired and stopped ones. */
 export class LedgerReading {
@@ -53,21 +56,36 @@ export class LedgerReading {
     /** Whether a member of that name answers. */
     private readonly hasLedger: boolean,
     private readonly copies: readonly CopyPart[],
-    private readonly history: Pick<ServerHistory, 'spans' | 'unsure'>,
+    private readonly history: Pick<ServerHistory, 'parts' | 'spans' | 'unsure'>,
   ) {}
 
-  /** Returns undefined if the server gave no lines. */
-  async restoreLines(): Promise<StoredLine[] | undefined> {
-    const lines: StoredLine[] = []
-    const search = { by: RESTORE_BY, loose: true, sinceMs: this.parts.sinceMs, limit: MAX_LINES_ASKED }
-    return (await this.walk(search, (line) => lines.push(line))) ? lines : undefined
+  /**
+   * `fed` has the lines from the sources that `feed` reads, and is undefined if the server gave none. `unfed` has those of all other
+   * copies. A restore stands whatever becomes of its server, and a plan that overlooks it reverses the same operations again.
+   */
+  async restoreLines(): Promise<{ fed: StoredLine[] | undefined; unfed: StoredLine[] }> {
+    const { sinceMs } = this.parts
+    const search = { by: RESTORE_BY, loose: true, sinceMs, limit: MAX_LINES_ASKED }
+    const fed: StoredLine[] = []
+    const isFed = await this.walk(search, (line) => fed.push(line))
+    const read = new Set(isFed ? this.copies : [])
+    const others = this.history.parts.filter((part) => !read.has(part) && overlaps(part.span, { sinceMs }))
+    const unfed: StoredLine[] = []
+    // The plan reverses nothing in these copies, so their gaps do not concern it.
+    await this.walkCopies(others, search, (entry) => entry.type !== 'gap' && unfed.push(entry))
+    return { fed: isFed ? fed : undefined, unfed }
   }
 
-  /** Returns undefined if the server has no part in the plan. */
-  async feed(planner: Planner, selection: Selection): Promise<Cover | undefined> {
-    const { copies, serverId } = this
-    const cut = await this.cut(selection)
+  /** Fixes how far the plan reads this history. Returns undefined if the server has no part in the plan. */
+  async cut(selection: Selection): Promise<Cut | undefined> {
+    const cut = await this.askForCut(selection)
     if (!cut?.unsettled) return this.doubt(cut ? 'unsettled' : 'silent')
+    return { untilMs: cut.untilMs, skipped: cut.unsettled }
+  }
+
+  /** Returns undefined if the server gave no lines. */
+  async feed(planner: Planner, selection: Selection, cut: Cut): Promise<Cover | undefined> {
+    const { copies, serverId } = this
     // Undos and compensations come after the end of the range, so the search has none.
     const search = { ...selection, untilMs: undefined, withUndos: true, limit: MAX_LINES_ASKED }
     const takenBack: LedgerLine[] = []
@@ -76,10 +94,7 @@ export class LedgerReading {
     if (!(await this.walk(duplicates, (line) => isTakenBack(line) && takenBack.push(line)))) return undefined
     // Gaps match any search, so that walk has met them all.
     const unsure = [...this.unsure.values(), ...(copies.length > 0 ? this.history.unsure : [])]
-    const ledger = planner.server(
-      { serverId, untilMs: cut.untilMs, skipped: cut.unsettled, unsure },
-      takenBack,
-    )
+    const ledger = planner.server({ serverId, ...cut, unsure }, takenBack)
     // Lines keep the name that their item had at the time, so after a rename only the planner can tell which match.
     const item = planner.history.isUnchangedSince(selection.sinceMs) ? selection.item : undefined
     const sinceMs = Math.max(0, selection.sinceMs - LINE_LAG_MS)
@@ -119,7 +134,7 @@ export class LedgerReading {
     )
   }
 
-  private async cut(selection: Selection): Promise<LedgerCut | undefined> {
+  private async askForCut(selection: Selection): Promise<LedgerCut | undefined> {
     const { core, limit } = this.parts
     if (!this.hasLedger) {
       const lastMs = Math.max(...this.copies.map(({ span }) => span.untilMs))
@@ -162,34 +177,42 @@ export class LedgerReading {
 
   /** Visits lines from the newest to the oldest. Returns false if the server gave none. */
   private async walk(search: LedgerSearch, visit: Visit): Promise<boolean> {
-    const { askKeeper, core, limit } = this.parts
+    const { core, limit, sinceMs } = this.parts
     const { copies, serverId } = this
-    if (this.hasLedger) {
-      const ask = (before: number | undefined) =>
-        askLedger(core, serverId, { ...search, before, withSpans: 'own' }, limit)
-      if (!(await this.walkPages(ask, visit))) return false
-    }
-    for (const parts of byKeeper(copies.toReversed())) {
-      const { keeper } = parts[0]!
-      const ask = (before: number | undefined) =>
-        askKeeper(keeper, { ...search, before, ranges: rangesOf(parts) })
-      const visitOwnShare: Visit = (line) => isSuppliedElsewhere(parts, line) || visit(line)
-      if (!(await this.walkPages(ask, visitOwnShare, keeper))) return false
-    }
-    return this.hasLedger || copies.length > 0
-  }
-
-  private async walkPages(
-    ask: (before: number | undefined) => Promise<ServerLedger>,
-    visit: Visit,
-    keeper?: string,
-  ): Promise<boolean> {
-    const { core, sinceMs } = this.parts
-    const take = (entry: StoredEntry) => {
+    const take: EntryVisit = (entry) => {
       if (entry.type !== 'gap') return visit(entry)
       for (const moves of entry.unsure ?? []) this.unsure.set(JSON.stringify(moves), moves)
       return entry.timeMs >= sinceMs && this.doubtGap(entry)
     }
+    if (this.hasLedger) {
+      const ask = (before: number | undefined) =>
+        askLedger(core, serverId, { ...search, before, withSpans: 'own' }, limit)
+      if (!(await this.walkPages(ask, take))) return false
+    }
+    await this.walkCopies(copies, search, take)
+    return this.hasLedger || copies.length > 0
+  }
+
+  /** @throws NotRunningError if a keeper gives no lines */
+  private async walkCopies(
+    copies: readonly CopyPart[],
+    search: LedgerSearch,
+    take: EntryVisit,
+  ): Promise<void> {
+    for (const parts of byKeeper(copies.toReversed())) {
+      const { keeper } = parts[0]!
+      const ask = (before: number | undefined) =>
+        this.parts.askKeeper(keeper, { ...search, before, ranges: rangesOf(parts) })
+      await this.walkPages(ask, (entry) => isSuppliedElsewhere(parts, entry) || take(entry), keeper)
+    }
+  }
+
+  private async walkPages(
+    ask: (before: number | undefined) => Promise<ServerLedger>,
+    take: EntryVisit,
+    keeper?: string,
+  ): Promise<boolean> {
+    const { core, sinceMs } = this.parts
     for (let before: number | undefined; ; ) {
       const answer = await ask(before)
       const { details, error, keptSinceMs } = answer

@@ -9,9 +9,9 @@ import { surveyLedgers } from '../../history/survey.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import { type Restore, restoreOf } from './core/restores.js'
-import { type CopyFacts, isExcused, usableCopies } from './core/usable-copies.js'
+import { type CopyFacts, forWorld, isExcused, usableCopies } from './core/usable-copies.js'
 import type { Doubt } from './doubts.js'
-import { LedgerReading, type ReadingParts } from './ledger-reading.js'
+import { type Cut, LedgerReading, type ReadingParts } from './ledger-reading.js'
 
 /** How many ledgers are read at once. Each answer takes up to 2 MiB. */
 const READ_AT_ONCE = 8
@@ -25,17 +25,19 @@ export async function readLedgers(
   limit: Limit,
 ): Promise<{ covers: Cover[]; doubts: Doubt[] }> {
   const readings = await readingsOf(core, selection, limit)
-  const answering: LedgerReading[] = []
+  const cuts = new Map<LedgerReading, Cut>()
   // A player's restore on one server has reversed the operations of all of them.
   await forEach(readings, limit, async (reading) => {
-    const lines = await reading.restoreLines()
-    if (!lines) return
-    planner.addRestores(reading.serverId, lines)
-    answering.push(reading)
+    const { fed, unfed } = await reading.restoreLines()
+    const cut = fed && (await reading.cut(selection))
+    if (cut) {
+      planner.addRestores(reading.serverId, fed, unfed)
+      cuts.set(reading, cut)
+    } else planner.addRestores(reading.serverId, [], [...(fed ?? []), ...unfed])
   })
   const covers: Cover[] = []
-  await forEach(answering, limit, async (reading) => {
-    const cover = await reading.feed(planner, selection)
+  await forEach([...cuts.keys()], limit, async (reading) => {
+    const cover = await reading.feed(planner, selection, cuts.get(reading)!)
     if (cover) covers.push(cover)
   })
   const covered = new Set(covers.map(({ serverId }) => serverId))
@@ -44,11 +46,12 @@ export async function readLedgers(
   return { covers, doubts: doubts.sort((left, right) => left.serverId.localeCompare(right.serverId)) }
 }
 
-/** The players' restores in the ledgers of the servers that answer. @throws as `readLedgers` */
+/** The players' restores in all ledgers and copies that can be read. @throws as `readLedgers` */
 export async function readRestores(core: RollbackAccess, sinceMs: number, limit: Limit): Promise<Restore[]> {
   const found: LedgerLine[][] = []
   await forEach(await readingsOf(core, { by: RESTORE_BY, sinceMs }, limit), limit, async (reading) => {
-    found.push((await reading.restoreLines()) ?? [])
+    const { fed = [], unfed } = await reading.restoreLines()
+    found.push(fed, unfed)
   })
   return found.flat().flatMap((line) => restoreOf(line) ?? [])
 }
@@ -56,7 +59,12 @@ export async function readRestores(core: RollbackAccess, sinceMs: number, limit:
 /** Asks every member what it holds, and makes a reading for each name that may have lines in the range. */
 async function readingsOf(
   core: RollbackAccess,
-  { by, sinceMs, untilMs = Number.MAX_SAFE_INTEGER }: Pick<Selection, 'by' | 'sinceMs'> & Partial<Selection>,
+  {
+    by,
+    sinceMs,
+    untilMs = Number.MAX_SAFE_INTEGER,
+    world,
+  }: Pick<Selection, 'by' | 'sinceMs'> & Partial<Selection>,
   limit: Limit,
 ): Promise<LedgerReading[]> {
   const { answers, histories, stops } = await surveyLedgers(core, limit)
@@ -70,7 +78,7 @@ async function readingsOf(
   return [...new Set([...members.keys(), ...histories.keys()])].map((serverId) => {
     const answer = members.get(serverId)
     const facts: CopyFacts = {
-      history: histories.get(serverId) ?? NO_COPIES,
+      history: forWorld(histories.get(serverId) ?? NO_COPIES, world),
       own: answer?.details?.runs,
       isKeeperAway,
       standingOf: (replica) => standingOf(core, serverId, replica),

@@ -2,11 +2,12 @@ import t, { type Test } from 'tap'
 import { readLines } from '../../../src/history/read-lines.js'
 import { type MeshLedgerEntry, type MeshNode, memorySaves } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
-import { Rollbacks } from '../../../src/node/rollback/rollbacks.js'
+import { type RollbackRequest, Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../../src/testing.js'
 import { gameOn, storedItems } from '../../desk/game.js'
 import { DIAMOND, LIMIT, linesOf, STEVE } from '../history-mesh.js'
 
+const ALEX = { by: 'player:alex' }
 const WORLDS = ['nether', 'end']
 
 /** The keepers `hub` and `lobby` get the lines of `mine`, which hosts both worlds. `hub` comes first among equals. */
@@ -18,15 +19,24 @@ async function network(t: Test, ofHub: string[], ofLobby: string[]) {
   const [hub, lobby] = [await start('hub', true, ofHub), await start('lobby', true, ofLobby)]
   const desk = await start('desk', false, WORLDS)
   while (hub.raft.view()?.peers.filter(({ voter }) => voter).length !== 3) await mesh.pass(500)
-  const mine = await mesh.start('mine', { role: 'member', keeper: false, worlds: WORLDS, ledger: {} })
-  await mesh.passUntil(mine.ready)
-  await mesh.pass(2_000)
+  const startMine = async () => {
+    const node = await mesh.start('mine', { role: 'member', keeper: false, worlds: WORLDS, ledger: {} })
+    await mesh.passUntil(node.ready)
+    await mesh.pass(2_000)
+    return node
+  }
+  const mine = await startMine()
   const leave = async () => {
     await mesh.passUntil(mine.stop({ depart: true }))
     do await mesh.pass(2_000)
     while (coreOf(desk).retirements.status().length > 0)
   }
-  return { mesh, hub, lobby, desk, mine, leave }
+  const rollBack = async (request: RollbackRequest) => {
+    await mesh.passUntil((await mesh.passUntil(new Rollbacks(desk).draft(request, LIMIT))).run(LIMIT))
+    await mesh.pass(2_000)
+    return banksOf(desk).map((bank) => bank.quantity(DIAMOND))
+  }
+  return { mesh, hub, lobby, desk, mine, leave, rollBack, startMine }
 }
 
 const banksOf = (node: MeshNode) => [
@@ -70,6 +80,8 @@ for (const [hosting, [ofHub, ofLobby]] of Object.entries(HOSTINGS)) {
         before = page.next
       } while (before)
       t.strictSame(linesOf({ entries }), ALL_LINES, 'in pages')
+      const newest = await mesh.passUntil(lobby.ledger.search({ ...STEVE, limit: 1 }))
+      t.strictSame(linesOf(newest), ['mine 9'], 'a repeat does not take the place of its line')
       const ofNether = await mesh.passUntil(lobby.ledger.search({ storage: 'bank', world: 'nether' }))
       t.strictSame(linesOf(ofNether), ['mine 4', 'mine 5', 'mine 6'])
       const { sums } = await mesh.passUntil(lobby.ledger.sums({ groupBy: ['player'] }))
@@ -91,6 +103,31 @@ for (const [hosting, [ofHub, ofLobby]] of Object.entries(HOSTINGS)) {
         attempt,
       )
     }
+  })
+
+  t.test(`sums leave out the moves that a later run has undone, if ${hosting}`, async (t) => {
+    const { desk, mesh, mine, startMine } = await network(t, ofHub!, ofLobby!)
+    const store = memorySaves()
+    const first = await mesh.passUntil(gameOn(mine, store).logIn('steve', { [DIAMOND]: 100 }))
+    for (const world of WORLDS) first.session.storage('bank', { world }).insert(DIAMOND, 5)
+    await mesh.passUntil(first.session.close())
+    let isHanging = false
+    const write = (...save: Parameters<ReturnType<typeof store.of>['write']>) =>
+      isHanging ? new Promise(() => {}) : store.of('steve').write(...save)
+    const { session } = await mesh.passUntil(gameOn(mine, store).logIn('steve', {}, { write }))
+    isHanging = true
+    session.storage('bank').insert(DIAMOND, 30)
+    session.storage('bank', { world: 'nether' }).insert(DIAMOND, 20)
+    await mesh.pass(4_000)
+    mesh.crash('mine')
+    const restarted = await startMine()
+    const last = await mesh.passUntil(gameOn(restarted, store).logIn('steve'))
+    await mesh.passUntil(last.session.close())
+    await mesh.pass(5_000)
+    await mesh.passUntil(restarted.stop())
+    await mesh.pass(5_000)
+    const { sums } = await mesh.passUntil(desk.ledger.sums({ groupBy: ['player'] }))
+    t.match(sums, [{ ...STEVE, net: 10n }])
   })
 
   t.test(`a restore and a correction know the moves of a server that has left, if ${hosting}`, async (t) => {
@@ -119,23 +156,98 @@ for (const [hosting, [ofHub, ofLobby]] of Object.entries(HOSTINGS)) {
 }
 
 t.test('a rollback waits for the keeper that has a world, and then reverses it', async (t) => {
-  const { desk, leave, lobby, mesh, mine } = await network(t, [], WORLDS)
+  const { desk, leave, lobby, mesh, mine, rollBack } = await network(t, [], WORLDS)
   fillBanks(mine)
   await leave()
   await mesh.passUntil(lobby.stop())
   await mesh.pass(5_000)
-  const rollBack = async () => {
-    await mesh.passUntil((await mesh.passUntil(new Rollbacks(desk).draft(STEVE, LIMIT))).run(LIMIT))
-    await mesh.pass(2_000)
-    return banksOf(desk).map((bank) => bank.quantity(DIAMOND))
-  }
   const { shortfalls } = await mesh.passUntil(desk.ledger.search(STEVE))
   t.match(
     shortfalls.filter(({ cause }) => cause === 'worlds'),
     [{ serverId: 'mine', message: /end, nether$/ }],
   )
-  t.strictSame(await rollBack(), [6n, 15n, 24n])
+  t.strictSame(await rollBack(STEVE), [6n, 15n, 24n])
+  t.strictSame(
+    await rollBack({ ...STEVE, storage: 'bank' }),
+    [0n, 15n, 24n],
+    'a shared storage need not wait',
+  )
   await mesh.passUntil((await mesh.start('lobby', { keeper: true, worlds: WORLDS, ledger: {} })).ready)
   await mesh.pass(10_000)
-  t.strictSame(await rollBack(), [0n, 0n, 0n])
+  t.strictSame(await rollBack(STEVE), [0n, 0n, 0n])
 })
+
+t.test('a later page repeats no line when the first keeper has come to lack a world', async (t) => {
+  const { desk, mesh, mine } = await network(t, [], WORLDS)
+  for (let amount = 1; amount <= 6; amount++) mine.storage('bank').deposit(DIAMOND, amount, STEVE)
+  await mesh.pass(5_000)
+  for (const other of ['hub', 'lobby', 'desk']) mesh.cut('mine', other)
+  await mesh.pass(15_000)
+  let page = await mesh.passUntil(desk.ledger.search({ ...STEVE, limit: 3 }))
+  const lines = linesOf(page)
+  mine.storage('bank', { world: 'nether' }).deposit(DIAMOND, 1, ALEX)
+  mesh.heal()
+  await mesh.pass(25_000)
+  while (page.next) {
+    page = await mesh.passUntil(desk.ledger.search({ ...STEVE, limit: 3, before: page.next }))
+    lines.unshift(...linesOf(page))
+  }
+  t.strictSame(lines, ALL_LINES.slice(0, 6))
+})
+
+t.test('a keeper that has added a world supplies its lines since then', async (t) => {
+  const { desk, leave, lobby, mesh, mine, rollBack } = await network(t, [], [])
+  const bank = mine.storage('bank', { world: 'nether' })
+  bank.deposit(DIAMOND, 3_000, ALEX)
+  await mesh.pass(5_000)
+  await mesh.passUntil(lobby.worlds.add('nether'))
+  await mesh.pass(5_000)
+  await mesh.passUntil(bank.take(DIAMOND, 2_000, STEVE))
+  await mesh.pass(5_000)
+  await leave()
+  const found = await mesh.passUntil(desk.ledger.search(STEVE))
+  t.strictSame(linesOf(found), ['mine 2000'])
+  t.match(found.shortfalls, [{ cause: 'worlds', message: /of which no keeper has all lines: nether$/ }])
+  t.strictSame(await rollBack(STEVE), [0n, 3_000n, 0n])
+})
+
+for (const obstacle of ['has crashed', 'has left while a keeper is away', 'does not answer for its cut'])
+  t.test(`a rollback does not repeat a restore on a server that ${obstacle}`, async (t) => {
+    const { desk, leave, lobby, mesh, mine, rollBack, startMine } = await network(t, [], [])
+    const wallMs = () => Math.floor(coreOf(desk).environment.clock.wallMs())
+    desk.storage('bank').deposit(DIAMOND, 100)
+    mine.storage('shed', { world: 'nether' }).deposit(DIAMOND, 1, ALEX)
+    await mesh.pass(2_000)
+    const sinceMs = wallMs()
+    await mesh.pass(2_000)
+    await mesh.passUntil(desk.storage('bank').take(DIAMOND, 50, STEVE))
+    await mesh.pass(2_000)
+    mine.storage('bank').deposit(DIAMOND, 50, { by: `restore:${new Date(sinceMs).toISOString()}` })
+    await mesh.pass(3_000)
+    let mend: () => unknown
+    if (obstacle === 'has crashed') {
+      mesh.crash('mine')
+      mend = startMine
+    } else if (obstacle === 'has left while a keeper is away') {
+      await leave()
+      await mesh.passUntil(lobby.stop())
+      mend = () => mesh.start('lobby', { keeper: true, worlds: [], ledger: {} })
+    } else {
+      const { reportRequests } = coreOf(desk).auditor
+      const { ask } = reportRequests
+      reportRequests.ask = async () => undefined
+      mend = () => Object.assign(reportRequests, { ask })
+    }
+    await mesh.pass(8_000)
+
+    const withRestore = { storage: 'bank', sinceMs }
+    t.strictSame(await rollBack(STEVE), [100n, 0n, 0n])
+    t.strictSame(
+      await rollBack(withRestore),
+      [100n, 0n, 0n],
+      'a selected restore that cannot be reversed stands',
+    )
+    await mend()
+    await mesh.pass(10_000)
+    t.strictSame(await rollBack(withRestore), [100n, 0n, 0n], 'the theft and its restore cancel out')
+  })

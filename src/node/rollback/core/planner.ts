@@ -119,16 +119,20 @@ export class Planner {
     private readonly givenBack?: Map<string, bigint>,
   ) {}
 
-  /** Takes the lines of `restore-storage` in one server's ledger, before any ledger is begun. */
-  addRestores(serverId: string, lines: readonly StoredLine[]): void {
+  /**
+   * Takes the lines of `restore-storage` of one server, before any ledger is begun. `unfed` are those on which the plan
+   * may not act, so they stand even if it selects them.
+   */
+  addRestores(serverId: string, fed: readonly StoredLine[], unfed: readonly StoredLine[]): void {
     const { history, selection } = this
     const own = new CoveredLines(selection, { serverId, untilMs: selection.untilMs, skipped: [] }, history)
     const earlier = new EarlierLines(this.earlier, serverId, history)
-    for (const written of lines) {
+    const left = fed.filter((written) => !own.selects(asOriginal(written, history)))
+    for (const written of [...left, ...unfed]) {
       const line = asOriginal(written, history)
       const restore = restoreOf(line)
       // A player's restore that is rolled back brings back the operations which it had reversed.
-      if (restore && !own.selects(line) && !earlier.ownerOf(line, written)) this.restores.add(restore)
+      if (restore && !earlier.ownerOf(line, written)) this.restores.add(restore)
     }
   }
 

@@ -15,6 +15,16 @@ export interface CopyFacts {
 
 export type CopyDoubt = 'retiring' | 'copy-away' | 'copy-only' | 'departed'
 
+/** A plan for one world, or for a shared storage, can do without the lines of other worlds. See `LedgerFilter.world`. */
+export function forWorld(history: ServerHistory, world: string | undefined): ServerHistory {
+  if (world === undefined) return history
+  const parts = history.parts.map((part) => ({
+    ...part,
+    lacksWorlds: part.lacksWorlds.filter((lacked) => lacked === world),
+  }))
+  return { ...history, parts }
+}
+
 /**
  * Whether a plan can do without a stopped member (invariant F14). Either its ledger ends before the range, or it has nothing left
  * to reverse and the keepers have all that the plan would read there.
