@@ -2,7 +2,7 @@ import { ConfigError, InvalidArgumentError } from '../../base/model/errors.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { inSlices } from '../../base/util/slices.js'
-import type { LedgerGroup } from '../../durable/ledger/entry.js'
+import type { LedgerFilter, LedgerGroup } from '../../durable/ledger/entry.js'
 import { hasExactNames, isOfNamesake, LEDGER_GROUPS, type LedgerEntry } from '../../durable/ledger/entry.js'
 import { checkQuery, type LedgerOptions } from '../../durable/ledger/query.js'
 import { type PageCursor, readCursor } from '../../history/core/page-cursor.js'
@@ -126,13 +126,7 @@ export class LedgerView {
       throw new InvalidArgumentError("ledger: order is 'deposits' or 'withdrawals'")
     const groupBy = [...new Set(asked)]
     const query = checkQuery(options, this.#core.vocabulary)
-    const search = {
-      ...query,
-      limit: MAX_LINES_ASKED,
-      // A server of 0.10.0 ignores the world, so its sums must say which storage they are of.
-      groupBy: query.world === undefined ? groupBy : [...new Set([...groupBy, 'storage' as const])],
-      withUndos: true,
-    }
+    const search = { ...query, limit: MAX_LINES_ASKED, groupBy: groupsToAsk(groupBy, query), withUndos: true }
     const { describe, ledgers } = await this.#askAll(search, options)
     const { environment, itemNames } = this.#core
     const { sums, ...rest } = await mergeSums(environment, ledgers, { ...query, groupBy }, (item) =>
@@ -152,6 +146,17 @@ export class LedgerView {
       throw new InvalidArgumentError('ledger: timeoutMs is above 0')
     return searchAll(this.#core, search, cursor, { timeoutMs, signal })
   }
+}
+
+/** An older server ignores the world or the exact actor, so its sums must say which storage and which player they are of. */
+function groupsToAsk(
+  groupBy: readonly LedgerGroup[],
+  { exactBy, loose, world }: LedgerFilter,
+): LedgerGroup[] {
+  const groups = new Set(groupBy)
+  if (world !== undefined) groups.add('storage')
+  if (loose && exactBy && !groups.has('by')) groups.add('player')
+  return [...groups]
 }
 
 async function* shown(entries: AsyncIterable<LedgerEntry>): AsyncGenerator<LedgerEntry> {

@@ -21,11 +21,14 @@ t.test(
         linesOf(await mesh.passUntil(c.ledger.search(filter))),
         amounts.map((amount) => `a ${amount}`),
       )
-      const { sums } = await mesh.passUntil(c.ledger.sums({ ...filter, groupBy: ['player'] }))
-      t.equal(
-        sums.reduce((total, { net }) => total + Number(net), 0),
-        amounts.reduce((total, each) => total + each),
-      )
+      for (const groupBy of [['player'], ['storage'], []] as const) {
+        const { sums } = await mesh.passUntil(c.ledger.sums({ ...filter, groupBy }))
+        t.equal(
+          sums.reduce((total, { net }) => total + Number(net), 0),
+          amounts.reduce((total, each) => total + each),
+          `by [${groupBy}]`,
+        )
+      }
     }
     const checkAll = async () => {
       await check({}, [1, 2, 4, 8])
