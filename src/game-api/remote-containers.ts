@@ -6,6 +6,7 @@ import {
 } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import type { ContainerTransfer } from '../consensus/registry/container-transfer.js'
+import { DISK_LIMITS } from '../durable/health/disk-health.js'
 import type { ContainerReport } from '../items/containers/attached-container.js'
 import type { Container } from '../items/containers/container.js'
 import { ContainerRun, type RunState, shownState } from '../items/containers/container-run.js'
@@ -35,6 +36,8 @@ export interface Visit {
   readonly remaining?: ContainerRun['parts']['remaining']
   /** Set if an input is only to show what it would take. */
   readonly isPreview?: boolean
+  /** Set if no kind fits into the container of an output. */
+  readonly isFull?: boolean
 }
 
 interface Running {
@@ -69,7 +72,8 @@ export class RemoteContainers {
     if (!running) return undefined
     const quietMs = this.core.environment.clock.monotonicMs() - running.visitedMs
     if (quietMs >= RESTING_MS) return undefined
-    const { error, state }: Running['found'] = quietMs < FRESH_MS ? running.found : { state: 'unvisited' }
+    const { error, state }: Running['found'] =
+      quietMs < FRESH_MS ? running.found : { state: this.keepsGamesWaiting() ? 'held' : 'unvisited' }
     return { state, error, moved: running.run?.moved ?? 0n }
   }
 
@@ -100,6 +104,11 @@ export class RemoteContainers {
       // The game visits a transfer in this state again soon.
       return 'moving'
     }
+    // A game repeats this for each of its full containers, so the storage is not searched for kinds that could only be refused.
+    if (visit.isFull) {
+      running.found = { state: 'target-full' }
+      return 'target-full'
+    }
     try {
       const state = this.move(running, resolved, visit)
       running.found = { state: shownState(state, running.run) }
@@ -117,6 +126,12 @@ export class RemoteContainers {
       detach?.()
     }
     this.running.clear()
+  }
+
+  /** The calls of a game wait during a backup's hold and for a stalled disk, so its silence then says nothing about it. */
+  private keepsGamesWaiting(): boolean {
+    const { disk, moveGate } = this.core
+    return moveGate.isClosing || disk.isAside || disk.health.waitedMs >= DISK_LIMITS.slowMs
   }
 
   private move(

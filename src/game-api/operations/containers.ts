@@ -93,7 +93,8 @@ export const containerOperations = {
           return amount
         },
       }
-      const state = containers.visit(resolved, { container, options: callerOf(input) })
+      const isFull = fitting?.length === 0
+      const state = containers.visit(resolved, { container, isFull, options: callerOf(input) })
       return { amount: '0', ...fetched, state }
     },
   }),

@@ -1,9 +1,11 @@
 import t from 'tap'
 import { describeRun } from '../../../src/admin/handlers/structure.js'
 import { causesInSource, outageOf } from '../../../src/admin/transfer-causes.js'
-import type { AttachedContainer, Container } from '../../../src/index.js'
+import { type AttachedContainer, type Container, MemoryBackend } from '../../../src/index.js'
+import { ContainerRun } from '../../../src/items/containers/container-run.js'
 import { adminAccess } from '../../../src/node/access/admin.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { FaultyBackend } from '../../../src/testing/faulty-backend.js'
 import { TestMesh } from '../../../src/testing/test-mesh.js'
 import { gameOf } from '../../game-api/virtual-game.js'
 import { historyMesh } from '../history-mesh.js'
@@ -94,6 +96,69 @@ t.test('a server that has lost its majority says so of its transfers', async (t)
   mesh.crash('c')
   await mesh.pass(20_000)
   t.equal(outageOf(a), 'no-majority')
+})
+
+t.test('a server that has lost its backend says so of its transfers', async (t) => {
+  await using mesh = new TestMesh()
+  const backend = new FaultyBackend(new MemoryBackend())
+  const node = await mesh.start('a', { backend })
+  await mesh.passUntil(node.ready)
+  t.equal(outageOf(node), undefined)
+  backend.isAway = true
+  await mesh.pass(30_000)
+  t.equal(outageOf(node), 'no-backend')
+  backend.heal()
+  await mesh.pass(60_000)
+  t.equal(outageOf(node), undefined)
+})
+
+/** An output for each of two containers, on a storage with ore. */
+async function twoOutputs(mesh: TestMesh) {
+  const node = await mesh.start('a')
+  const placeAt = (x: number) => ({ world: 'w', position: { x, y: 0, z: 0 } })
+  const anchor = await mesh.passUntil(node.anchors.create({ storage: 'vault', ...placeAt(0) }))
+  node.storage('vault').deposit('ore', 100)
+  const create = (x: number) =>
+    mesh.passUntil(node.containerTransfers.create({ ...placeAt(x), anchor: anchor.id, direction: 'output' }))
+  const [remote, attached] = [(await create(1)).id, (await create(2)).id]
+  node.containers.attach(oreChest(0, 0), { ...placeAt(2), scope: null })
+  const { call } = gameOf(mesh, node)
+  const reportFull = () => call({ op: 'containerTransfers.fetch', id: remote, amount: 1, items: [] })
+  const states = async () => {
+    const { runs } = await mesh.passUntil(adminAccess(node).askForRuns([remote, attached]))
+    return runs.map(({ state }) => state)
+  }
+  return { node, reportFull, states }
+}
+
+t.test('the report of a full container does not search the storage', async (t) => {
+  await using mesh = new TestMesh()
+  const { node, reportFull, states } = await twoOutputs(mesh)
+  await mesh.pass(2_000)
+  const searches = t.capture(ContainerRun.prototype, 'searchAgain', ContainerRun.prototype.searchAgain)
+  t.match(await reportFull(), { amount: '0', state: 'target-full' })
+  t.equal(searches().length, 0)
+  t.strictSame(await states(), ['target-full', 'target-full'])
+  t.equal(node.storage('vault').quantity('ore'), 100n)
+})
+
+t.test('a game that waits for a backup or for the disk is not taken for crashed', async (t) => {
+  await using mesh = new TestMesh()
+  const { node, reportFull, states } = await twoOutputs(mesh)
+  const { serverHold } = coreOf(node)
+  await reportFull()
+  serverHold.answer({ step: 'hold', id: 'backup', limitMs: 30_000 }, () => undefined)
+  await mesh.pass(10_000)
+  t.strictSame(await states(), ['held', 'held'])
+  serverHold.answer({ step: 'release', id: 'backup', limitMs: 0 }, () => undefined)
+  t.strictSame(await states(), ['unvisited', 'target-full'])
+
+  await reportFull()
+  mesh.stallDisk('a')
+  node.storage('vault').deposit('ore', 1)
+  await mesh.pass(30_000)
+  t.equal((await states())[0], 'held')
+  mesh.heal()
 })
 
 function oreChest(start: number, space: number): Container {
