@@ -13,8 +13,11 @@ import java.util.function.Supplier;
  * node would otherwise take its silence for an unloaded chunk or a crash.
  */
 final class StallReports {
-    /** Most hoppers of a world are empty, so they report less often than they tick. The node waits three times as long. */
-    private static final Executor AFTER_PAUSE = CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS);
+    /**
+     * Most hoppers of a world are empty, so they report less often than they tick. The node waits three times as long.
+     * The tasks run on the timer's thread, because on two cores the default executor starts a thread for each.
+     */
+    private static final Executor AFTER_PAUSE = CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS, Runnable::run);
 
     /** The transfers whose report is under way. Each is removed a pause after the answer. */
     private final Set<String> reported = ConcurrentHashMap.newKeySet();
