@@ -3,13 +3,16 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { buildJava } from '../../scripts/play/java-build.js'
 import { serveGameApi } from '../../src/game-api.js'
-import { cutLinks } from '../../src/node/internals.js'
+import { MemoryBackend } from '../../src/index.js'
+import { coreOf, cutLinks } from '../../src/node/internals.js'
 import { killAtExit } from '../../src/platform/kill-at-exit.js'
+import { FaultyBackend } from '../../src/testing/faulty-backend.js'
 import { withoutChromium } from '../chaos/chromium.js'
+import { LoopbackMesh } from '../node/loopback-mesh.js'
 import { until } from '../until.js'
 import { openPage, PHONE } from './browser.js'
 import { temporaryDirectory } from './harness.js'
-import { servedThree } from './served.js'
+import { serve, servedThree } from './served.js'
 
 const PATIENT = { timeoutMs: 60_000 }
 const IN_BROWSER = { skip: withoutChromium }
@@ -133,4 +136,31 @@ t.test('a transfer that has lost its majority is shown as stopped', IN_BROWSER, 
   await open('Overview')
   await page.locator('#verdict').getByText('transfers between anchors stop').waitFor()
   t.match((await owner.run(['transfer', 'list'])).stdout, /stopped: there is no majority/)
+})
+
+t.test('a hold and a backend that is away are shown as what they are', IN_BROWSER, async (t) => {
+  const backend = new FaultyBackend(new MemoryBackend())
+  const { admin, node, run } = await serve(
+    await new LoopbackMesh(t).start('a', { backend, strongKeys: 'backend' }),
+  )
+  const anchorAt = (x: number) => node.anchors.create({ storage: `end-${x}`, ...placeAt(x) }, PATIENT)
+  const ends = { from: (await anchorAt(1)).id, to: (await anchorAt(2)).id }
+  await node.transfers.create({ ...ends, items: ['*'] }, PATIENT)
+  await node.containerTransfers.create({ ...placeAt(3), anchor: ends.to, direction: 'input' }, PATIENT)
+  node.containers.attach(
+    { contents: () => [], insert: () => 0, extract: () => 0 },
+    { ...placeAt(3), scope: null },
+  )
+  const { open, page, row } = await openPage(t)
+  const { serverHold } = coreOf(node)
+  serverHold.answer({ step: 'hold', id: 'backup', limitMs: 60_000 }, () => undefined)
+  await page.goto(admin.dashboardUrl!)
+  await open('Anchors')
+  await row('Containers', 'paused: its server lets nothing move')
+  serverHold.answer({ step: 'release', id: 'backup', limitMs: 0 }, () => undefined)
+
+  backend.isAway = true
+  await row('Transfers', 'stopped: the backend is away')
+  t.match((await run(['transfer', 'list'])).stdout, /stopped: the backend is away/)
+  backend.heal()
 })
