@@ -156,17 +156,21 @@ t.test('a backup', async (t) => {
   })
 })
 
-t.test('a login waits beyond its timeout until the report is deleted, and a deposit does not', async (t) => {
+t.test('a login waits for the report to be deleted, up to its timeout, and a deposit does not', async (t) => {
   const { mesh, start, stop, store, weekend } = await network(t)
   await stop(weekend)
   for (const voter of ['a', 'b', 'c']) mesh.cut('weekend', voter)
   const back = await start('weekend', { role: 'member', ...STANDING })
   const game = gameOn(back, store)
   const impatience = new AbortController()
-  const aborted = t.rejects(game.logIn('alex', {}, { signal: impatience.signal }), { code: 'ABORTED' })
-  const login = game.logIn('steve', {}, { timeoutMs: 3_000 })
+  const aborted = t.rejects(game.logIn('alex', {}, { signal: impatience.signal, timeoutMs: 60_000 }), {
+    code: 'ABORTED',
+  })
+  const timedOut = t.rejects(game.logIn('bob', {}, { timeoutMs: 3_000 }), { code: 'NO_QUORUM' })
+  const login = game.logIn('steve', {}, { timeoutMs: 60_000 })
   await mesh.passUntil(back.storage('bank').deposit(DIAMOND, 1).durable)
   await mesh.pass(20_000)
+  await timedOut
   t.equal(await store.of('steve').read(), undefined)
   const { remote } = back.saves
   t.equal(remote.open({ player: 'java' }, undefined, { timeoutMs: 1_000, request: {} }), undefined)
