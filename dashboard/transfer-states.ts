@@ -80,7 +80,7 @@ export function describeContainer(transfer: ContainerTransfer, unheard: Unheard)
 }
 
 function describeRun({ error, is_at_level: isAtLevel, rights_holders: holders, state }: Run): Described {
-  if (isAtLevel) return { text: 'idle: the storage is down to what it is to leave there', tone: 'dim' }
+  if (isAtLevel) return { text: 'idle: the storage is down to the stock that stays there', tone: 'dim' }
   if (holders?.length) return describeHolders(holders)
   const { text, tone } = STATES[state] ?? { text: state, tone: 'warning' }
   return { text: error ? `${text}: ${error}` : text, tone }

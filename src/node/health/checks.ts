@@ -250,12 +250,6 @@ export const CHECKS = {
       )
   },
 
-  *settings({ settingSkews, warnings }) {
-    for (const skew of settingSkews)
-      yield warning(describeSkew(skew), SKEW_REMEDIES[skew.name] ?? CORRECT_SKEW)
-    for (const text of warnings) yield warning(text, 'Correct the setting, and restart this server.')
-  },
-
   *members(facts) {
     for (const server of facts.servers.filter((each) => isAway(each) && !isOffDuty(each))) {
       const { forMs, keeper, reason, serverId, silentMs = forMs } = server
@@ -460,6 +454,13 @@ export const CHECKS = {
       const message = `${serverId} has been away for ${describeSpan(forMs)} and holds up garbage collection, so memory grows`
       yield about(serverId, warning(message, bringBack(facts, server)))
     }
+  },
+
+  // The banner shows only the first finding, so an absent server and its items come before this.
+  *settings({ settingSkews, warnings }) {
+    for (const skew of settingSkews)
+      yield warning(describeSkew(skew), SKEW_REMEDIES[skew.name] ?? CORRECT_SKEW)
+    for (const text of warnings) yield warning(text, 'Correct the setting, and restart this server.')
   },
 
   *clocks({ servers }) {
