@@ -222,6 +222,7 @@ export class NodeCore implements DeskHost, StorageHost {
       yieldsToNamesake: () =>
         this.backends.some(({ isGuest }) => isGuest) || this.start.hasNeverLoaded || durableState.isCopy,
       stayOut: () => this.links.stayOut(),
+      onAdmitted: () => config.logger.info({}, 'the mesh no longer refuses the name of this server'),
       onRefused: (refuser) =>
         reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
     })

@@ -39,6 +39,8 @@ export interface ReadinessPorts {
   stayOut(): void
   /** Called when the standing has become 'refused'. */
   onRefused(refuser: string): void
+  /** Called when that standing ends. */
+  onAdmitted(): void
 }
 
 /**
@@ -120,6 +122,7 @@ export class Readiness extends Milestone<undefined> {
 
   forgetRefusal(): void {
     if (this.staysOut) return
+    if (this.isRefusedByMember) this.ports.onAdmitted()
     this.nameRefused = undefined
     this.isRefusedByMember = false
     this.refusedSinceMs = undefined
