@@ -57,6 +57,8 @@ export function step<Save extends Marked>(state: WriteState<Save>, event: WriteE
         request: { ...event, wasStalled: doubt?.isStalled === true },
         logout: event.isLast ? withNewAttempt(logout, nowMs) : logout,
       })
+    case 'claim-shown':
+      return { state: { ...state, unproven: event.save.mark } }
     case 'claimed':
     case 'stored-in-cut':
       assertInvariant(doubt === undefined, 'U13', 'a cut must follow the earlier writes of its members')

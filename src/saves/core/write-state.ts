@@ -93,6 +93,8 @@ export type WriteEvent<Save> =
   | { readonly kind: 'late-answer'; readonly write: StoreWrite<Save>; readonly failure: Failure | undefined }
   /** A cut with this save is stored, or the login's claim. No write of the session's own is in doubt then. */
   | { readonly kind: 'stored-in-cut' | 'claimed'; readonly save: Save }
+  /** Only a read has shown the login's claim, so the next write replaces it and must prove it. */
+  | { readonly kind: 'claim-shown'; readonly save: Save }
   /** An attempt has failed to store a cut for which the last save waits. It counts as an attempt at that save. */
   | { readonly kind: 'cut-failed'; readonly failure: Failure }
   /** A login is waiting for the save. */

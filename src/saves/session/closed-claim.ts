@@ -18,8 +18,8 @@ interface Claim {
   readonly save: CapturedSave
   /** Undefined until it is sent. */
   swap?: MarkSwap
-  /** Undefined until the store has answered that it is stored. */
-  loaded?: { readonly save: StoredSave<unknown>; readonly contents: string }
+  /** Undefined until the store has answered or shown that it is stored. `contents` is undefined if it has only shown that. */
+  loaded?: { readonly save: StoredSave<unknown>; readonly contents?: string }
 }
 
 /**
@@ -57,6 +57,12 @@ export class ClosedClaim {
   confirm(): boolean {
     const { claim, session } = this
     if (!claim?.loaded) return false
+    if (claim.loaded.contents === undefined) {
+      // A failover may lose a write that only a read has shown (invariant U10).
+      this.claim = undefined
+      session.writer.handle({ kind: 'claim-shown', save: claim.save })
+      return false
+    }
     const { holdings, json } = session.captures.takeSnapshot(false)
     const isUnchanged = contentsOf(JSON.parse(json)) === claim.loaded.contents
     this.claim = undefined
@@ -123,14 +129,26 @@ export class ClosedClaim {
       })
     // A logout is announced before it is stored, so the claim of a login that has asked for it can overtake it.
     const answer = (await send()) ?? (this.wasOpen ? await send() : undefined)
-    if (!answer) {
-      this.withdraw(claim)
-      return this.readUnclaimed(signal)
-    }
+    if (!answer) return this.readAfterRefusal(claim, signal)
     const state = parseState(answer.json, key)
     claim.loaded = { save: { state, mark: closed.text }, contents: contentsOf(state) }
     await game.admitOnce(answer.stores, signal)
     return claim.loaded.save
+  }
+
+  /** A proxy may report an error for a claim that has taken effect, so its mark stays until the read has not found it. */
+  private async readAfterRefusal(
+    claim: Claim,
+    signal?: AbortSignal,
+  ): Promise<StoredSave<unknown> | undefined> {
+    try {
+      const stored = await this.readUnclaimed(signal)
+      if (stored?.mark !== claim.save.mark.text) return stored
+      claim.loaded = { save: { ...stored, mark: claim.closed.text } }
+      return claim.loaded.save
+    } finally {
+      if (!claim.loaded) this.withdraw(claim)
+    }
   }
 
   private async readUnclaimed(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {

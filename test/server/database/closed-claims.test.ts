@@ -1,4 +1,5 @@
 import t, { type Test } from 'tap'
+import { GameCallbacks } from '../../../src/saves/session/game-callbacks.js'
 import { SHARED_URL as MARIADB_URL, withoutMaria } from '../../backends/sql/mariadb-server.js'
 import { SHARED_URL, withoutPostgres } from '../../backends/sql/postgres-server.js'
 import { DESCRIPTION, query, site } from './servers.js'
@@ -102,6 +103,31 @@ async function check(t: Test, server: string) {
     t.match(await row(), { mark: /:closed:.*:mine:/, state: /"minecraft:gem":64/ })
     t.same([mine.node.saves.unreconciled(), lobby.node.saves.unreconciled()], [[], []])
   })
+
+  await t.test(
+    'is found by the read if it is refused after it has taken effect, and is then written over',
+    async (t) => {
+      const { lobby, mine, row, visit } = await afterLogout(t, server)
+      const { claim } = GameCallbacks.prototype
+      const claimed: string[] = []
+      t.capture(
+        GameCallbacks.prototype,
+        'claim',
+        async function (this: GameCallbacks, ...given: Parameters<typeof claim>) {
+          if (await claim.apply(this, given)) claimed.push(given[0].mark)
+          return undefined
+        },
+      )
+      const { session } = await mine.logIn('ann')
+      t.equal(claimed.length, 1)
+      t.not((await row()).mark, claimed[0], 'a read does not prove the claim durable')
+      session.storage('vault').insert('gem', 8)
+      await session.close()
+      for (const where of [mine, lobby]) await visit(where)
+      t.match(await row(), { mark: /:closed:.*:lobby:/, state: /"minecraft:gem":56/ })
+      t.same([mine.node.saves.unreconciled(), lobby.node.saves.unreconciled()], [[], []])
+    },
+  )
 
   await t.test('leaves the save of a later version of the game as it is', async (t) => {
     const { mine, row } = await afterLogout(t, server, 2)
