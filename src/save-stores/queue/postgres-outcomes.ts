@@ -31,7 +31,7 @@ export function classifyBatchError(error: unknown): BatchFailure<never> {
  */
 export function classifyRefusal(error: unknown): BatchFailure<never> {
   const { code, severity } = (error ?? {}) as { code?: string; severity?: string }
-  // A database that speaks another language translates the severity, and its errors then count as outages.
-  if (code === undefined || severity !== 'ERROR' || UNKNOWN_OUTCOMES.test(code)) throw error
+  // A database may translate the severity, so it only shows that the database has answered, and the code decides.
+  if (code === undefined || severity === undefined || UNKNOWN_OUTCOMES.test(code)) throw error
   return { batchFailure: 'rejected' }
 }
