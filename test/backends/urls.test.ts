@@ -6,6 +6,7 @@ import { mariaSettings } from '../../src/backends/sql/mariadb/mariadb-settings.j
 import { postgresSettings } from '../../src/backends/sql/postgres/postgres-settings.js'
 import { sqliteAt } from '../../src/backends/sql/sqlite/sqlite-backend.js'
 import { warningsAbout } from '../../src/backends/sql/sqlite/sqlite-engine.js'
+import { requireNoIgnoredPlace } from '../../src/base/model/database-url/ignored-parts.js'
 import { isOlderVersion } from '../../src/base/util/older-version.js'
 import { WHO } from './tls.js'
 
@@ -61,6 +62,15 @@ t.test('a text with a bare % arrives as it stands, and any other arrives decoded
     t.has(ofMaria, { user: meant, password: meant, database: meant })
     t.has(redis(`redis://${login}`).servers[0], { username: meant, password: meant })
     t.has(connectOptions([`nats://${login}`], undefined), { user: meant, pass: meant })
+  }
+})
+
+t.test('a parameter that names the default port only repeats the URL', async (t) => {
+  for (const [scheme, port] of Object.entries({ mysql: 3306, postgres: 5432, rediss: 6379, nats: 4222 })) {
+    const check = (text: string) => () => requireNoIgnoredPlace(text, new URL(text), 'saves', [])
+    t.doesNotThrow(check(`${scheme}://db?port=${port}`))
+    t.throws(check(`${scheme}://db:1?port=${port}`), /would be ignored/)
+    t.throws(check(`${scheme}://db?port=1`), /would be ignored/)
   }
 })
 

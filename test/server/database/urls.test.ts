@@ -88,6 +88,11 @@ t.test('a URL whose saves would go to another place than it names is refused', a
     ),
   ]
   for (const url of refused) t.match(await causeOf(url), /saves: .* would be ignored/, url)
+  for (const name of ['database', 'host', 'port', 'user', 'password'])
+    t.match(
+      await causeOf(`mysql://127.0.0.1:1/game?${name}=2`),
+      /obeyed by older ones.*check first which database/,
+    )
   for (const url of refused.filter((each) => each.startsWith('mysql')))
     t.throws(
       () => new MariadbClient(url, variables, new AbortController().signal),

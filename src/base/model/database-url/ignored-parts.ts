@@ -14,6 +14,17 @@ interface Meaning {
   readonly remedy: string
 }
 
+const DEFAULT_PORTS: readonly (readonly [scheme: RegExp, port: string])[] = [
+  [/^(mariadb|mysql)/, '3306'],
+  [/^postgres/, '5432'],
+  [/^redis/, '6379'],
+  [/^(nats|tls):/, '4222'],
+]
+/** Older versions of mysql2, such as 3.9.8, let these parameters replace the rest of the URL. */
+const OBEYED_BY_OLDER_MYSQL2 = ['database', 'host', 'port', 'user', 'password']
+
+const isOfMariadb = (url: URL) => /^(mariadb|mysql)/.test(url.protocol)
+const portOf = (url: URL) => url.port || DEFAULT_PORTS.find(([scheme]) => scheme.test(url.protocol))?.[1]
 const databaseOf = (url: URL) => decoded(url.pathname.slice(1))
 
 const MEANINGS: readonly Meaning[] = [
@@ -24,7 +35,7 @@ const MEANINGS: readonly Meaning[] = [
   },
   {
     keys: ['schema', 'currentschema', 'searchpath'],
-    inUrl: (url) => (/^(mariadb|mysql)/.test(url.protocol) ? databaseOf(url) : 'public'),
+    inUrl: (url) => (isOfMariadb(url) ? databaseOf(url) : 'public'),
     remedy:
       "name the schema in a backend's currentSchema or a game's store, as in store: 'schema.player_saves'",
   },
@@ -35,7 +46,7 @@ const MEANINGS: readonly Meaning[] = [
   },
   {
     keys: ['port'],
-    inUrl: (url) => url.port,
+    inUrl: portOf,
     remedy: 'name the port after the host, as in //db.internal:1234',
   },
   {
@@ -67,6 +78,10 @@ export function requireNoIgnoredPlace(text: string, url: URL, what: string, obey
     if (!meaning || value === '' || value === meaning.inUrl(url)) continue
     if (obeyed.includes(name) && url.searchParams.has(name)) continue
     const remedy = obeyed.includes(name) ? 'put an & before it' : meaning.remedy
+    if (isOfMariadb(url) && OBEYED_BY_OLDER_MYSQL2.includes(name) && !obeyed.includes(name))
+      throw new ConfigError(
+        `${what}: the URL parameter ${name} would be ignored by newer versions of mysql2 and obeyed by older ones, so ${remedy}. If a server has already run with this URL, check first which database has its table of saves, and let the URL lead there`,
+      )
     throw new ConfigError(
       `${what}: the URL parameter ${name} would be ignored, so ${remedy}. If a server has already run with this URL, its data may be where the URL leads without that parameter; then only remove it`,
     )
