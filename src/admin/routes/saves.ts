@@ -20,7 +20,7 @@ export const saveRoutes = {
   ),
   saves_accept_server: call(
     'POST /v1/saves/accept-server',
-    'For a week, let the saves of a server load as they are, if nobody can reconcile them',
+    'For 30 days, let the saves of a server load as they are, if nobody can reconcile them',
     { server_id: v.string(), timeout_ms: timeoutMs },
     accepted,
   ),
@@ -32,7 +32,7 @@ export const saveRoutes = {
   ),
   saves_accept_store: call(
     'POST /v1/saves/accept-store',
-    'For a week, let the saves that were made until now load as they are, outdated copies included',
+    'For 30 days, let the saves that were made until now load as they are, outdated copies included',
     { timeout_ms: timeoutMs },
     accepted,
   ),
