@@ -106,6 +106,21 @@ export const SESSION_TUNING: OptionNames<SessionTuning> = {
   timeoutMs: true,
 }
 
+export const DESCRIPTION_FIELDS: OptionNames<SaveDescription<unknown>> = {
+  create: true,
+  revive: true,
+  version: true,
+  acceptUpToVersion: true,
+  inventory: true,
+  inventories: true,
+  spaceFor: true,
+  deliverTo: true,
+  identityComponent: true,
+  store: true,
+  from: true,
+  session: true,
+}
+
 /** The fields of a description that are options of its sessions. */
 type PassedOn = 'acceptUpToVersion' | 'identityComponent' | 'version'
 
@@ -128,20 +143,7 @@ export function checkDescription(what: 'player' | 'chunk', description: SaveDesc
     throw new ConfigError(
       `${what}: a description expected, such as { create: () => ({ bag: {} }), inventory: (state) => state.bag }`,
     )
-  requireKnownOptions(what, description, {
-    create: true,
-    revive: true,
-    version: true,
-    acceptUpToVersion: true,
-    inventory: true,
-    inventories: true,
-    spaceFor: true,
-    deliverTo: true,
-    identityComponent: true,
-    store: true,
-    from: true,
-    session: true,
-  })
+  requireKnownOptions(what, description, DESCRIPTION_FIELDS)
   const { deliverTo, inventories, inventory } = description
   if (typeof (inventory ?? inventories) !== 'function' || (inventory && inventories))
     throw new ConfigError(

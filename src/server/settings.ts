@@ -1,6 +1,7 @@
 import { placeOfSaves } from '../base/model/database-url/place.js'
 import { ConfigError } from '../base/model/errors.js'
 import type { Logger } from '../base/model/logger.js'
+import type { NestedNames } from '../base/model/options.js'
 import type { Environment } from '../base/ports/environment.js'
 import { checkClusterFile } from '../durable/commit/cluster-file.js'
 import { findSecrets, writeSecrets } from '../mesh/trust/key-files.js'
@@ -10,7 +11,8 @@ import { NODE_OPTIONS } from '../node/config/node-options.js'
 import { requireOptionsOf } from '../node/config/option-table.js'
 import { readOptionVariables, requireNames } from '../node/config/options-from-variables.js'
 import type { Variables } from '../node/config/variables.js'
-import { checkDescription, SESSION_TUNING, tuningOf } from './description.js'
+import { KEEP_EARLIER_OPTIONS } from '../save-stores/earlier/retention.js'
+import { checkDescription, DESCRIPTION_FIELDS, SESSION_TUNING, tuningOf } from './description.js'
 import type { GameOptions } from './game-server.js'
 
 const LOCAL_NAME = 'local'
@@ -64,10 +66,15 @@ export interface ServerOptions<Player = unknown, Chunk = unknown>
   readonly exit?: ((code: number) => unknown) | undefined
 }
 
-const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true> = {
-  player: true,
-  chunk: true,
-  keepEarlier: true,
+const DESCRIPTION_NAMES = { ...DESCRIPTION_FIELDS, session: SESSION_TUNING }
+const GAME_OPTIONS = {
+  player: DESCRIPTION_NAMES,
+  chunk: DESCRIPTION_NAMES,
+  keepEarlier: KEEP_EARLIER_OPTIONS,
+}
+
+const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true | NestedNames> = {
+  ...GAME_OPTIONS,
   saves: true,
   savesConnections: true,
   http: true,
@@ -80,7 +87,12 @@ const OWN_OPTIONS: Record<Exclude<keyof ServerOptions, keyof NodeSettings>, true
 
 /** The node would refuse an unknown option too, but could suggest only its own. @throws ConfigError */
 export function requireServerOptions(options: object): void {
-  requireOptionsOf(NODE_OPTIONS, options, Object.keys(OWN_OPTIONS))
+  requireOptionsOf(NODE_OPTIONS, options, OWN_OPTIONS)
+}
+
+/** The same for a server of a `TestMesh`, which has only the options of its game and of its node. @throws ConfigError */
+export function requireGameOptions(options: object): void {
+  requireOptionsOf(NODE_OPTIONS, options, GAME_OPTIONS)
 }
 
 /** Takes a game's description out of its options. @throws ConfigError */

@@ -42,6 +42,7 @@ export async function startServer<Player, Chunk = never>(
   options: ServerOptions<Player, Chunk>,
 ): Promise<GameServer<Player, Chunk>> {
   const context = { ...processContext(), ...(options?.variables && { variables: options.variables }) }
+  requireServerOptions(options)
   const { game, rest } = splitOptions<Player, Chunk, Omit<ServerOptions, 'player' | 'chunk'>>(options)
   const {
     control,
@@ -55,7 +56,6 @@ export async function startServer<Player, Chunk = never>(
     variables: _,
     ...ofNode
   } = rest
-  requireServerOptions(options)
   const sink = given === false ? silentLogger : (given ?? (await loggerFromVariables(context)))
   const logger = guardLogger(sink)
   const settings = await resolveSettings(

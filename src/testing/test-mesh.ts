@@ -11,7 +11,7 @@ import { linkedSaves, type MemoryTable, memoryTable } from '../save-stores/memor
 import { type GameOptions, GameServer, type SaveObserver } from '../server/game-server.js'
 import { storesIn } from '../server/open-stores.js'
 import { FOLDERS, type SavePlace } from '../server/places/save-place.js'
-import { kindFor, requireTakeOver, splitOptions } from '../server/settings.js'
+import { kindFor, requireGameOptions, requireTakeOver, splitOptions } from '../server/settings.js'
 import { DEFAULT_DISK_PROFILE, type DiskProfile, type StoredDisk } from '../virtual/disk/store.js'
 import type { Kernel } from '../virtual/kernel/kernel.js'
 import { Machine } from '../virtual/machine.js'
@@ -155,6 +155,7 @@ export class TestMesh implements AsyncDisposable {
     options: TestServerOptions<Player, Chunk>,
     observer: SaveObserver | undefined,
   ): Promise<GameServer<Player, Chunk>> {
+    requireGameOptions(options)
     const { game, rest } = splitOptions<Player, Chunk, Omit<TestServerOptions, 'player' | 'chunk'>>(options)
     const link = databaseLink({
       latencyMs: this.#databaseMs,

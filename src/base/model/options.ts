@@ -11,6 +11,9 @@ const MAX_SHOWN_LENGTH = 64
 /** The names of all options of a call. The compiler refuses a list that lacks one or has one too many. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>
 
+/** The names of options, with the names of the fields of those that are groups. */
+export type NestedNames = { readonly [name: string]: true | NestedNames }
+
 /**
  * Refuses an option or field that the call does not know: a misspelt one would otherwise have no effect.
  * @param call names the call in the error

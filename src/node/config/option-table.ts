@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { ConfigError } from '../../base/model/errors.js'
-import { describeAll, describeUnknown } from '../../base/model/options.js'
+import { describeAll, describeUnknown, type NestedNames } from '../../base/model/options.js'
 
 /** The fields common to every row of an option table. */
 interface OptionText {
@@ -86,7 +86,7 @@ export function readOptions<const T>(table: T, given: unknown): Config<T> {
 }
 
 /** Names all options and fields that are neither in the table nor among `others`. @throws ConfigError */
-export function requireOptionsOf(table: Table, given: unknown, others: readonly string[] = []): void {
+export function requireOptionsOf(table: Table, given: unknown, others: NestedNames = {}): void {
   const unknown = new Map(unknownOptions(table, given, others))
   if (unknown.size === 0) return
   const describe = (path: string, shown: string) => {
@@ -100,13 +100,16 @@ export function requireOptionsOf(table: Table, given: unknown, others: readonly 
 function* unknownOptions(
   table: Table,
   given: unknown,
-  others: readonly string[] = [],
+  others: NestedNames = {},
 ): Generator<[path: string, { name: string; names: readonly string[] }]> {
   if (typeof given !== 'object' || given === null || Array.isArray(given) || ArrayBuffer.isView(given)) return
-  const names = [...others, ...Object.keys(table)]
+  const names = [...Object.keys(others), ...Object.keys(table)]
   for (const [name, value] of Object.entries(given)) {
     if (!names.includes(name)) yield [name, { name, names }]
-    const row = Object.hasOwn(table, name) && !others.includes(name) ? table[name] : undefined
+    const other = Object.hasOwn(others, name) ? others[name] : undefined
+    if (typeof other === 'object')
+      for (const [path, found] of unknownOptions({}, value, other)) yield [`${name}.${path}`, found]
+    const row = Object.hasOwn(table, name) && !other ? table[name] : undefined
     if (!row || !('fields' in row) || (row.instance && v.is(row.instance, value))) continue
     for (const [path, found] of unknownOptions(row.fields, value)) yield [`${name}.${path}`, found]
   }

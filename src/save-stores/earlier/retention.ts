@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
-import { requireKnownOptions } from '../../base/model/options.js'
+import { type OptionNames, requireKnownOptions } from '../../base/model/options.js'
 
 /** The upper bound of `most`. The dashboard's page of a player reads all copies of a save at once. */
 const MAX_COPIES = 1_000
@@ -9,8 +9,8 @@ export interface KeepEarlierOptions {
   /** During play, the first save after so many milliseconds is kept. The default is 15 minutes. */
   readonly everyMs?: number | undefined
   /**
-   * How long a copy is kept at least, in milliseconds. The default is a week, like that of the ledger. A longer pause
-   * in which the store gets no copy counts as a seventh of this, so that a clock which jumps ahead removes nothing.
+   * How long a copy is kept at least, in milliseconds. The default is a week, like that of the ledger. Until a server
+   * has run for so long, it cannot tell a pause in play from a clock that is ahead, and so keeps copies longer.
    */
   readonly forMs?: number | undefined
   /**
@@ -21,13 +21,19 @@ export interface KeepEarlierOptions {
   readonly most?: number | undefined
 }
 
+export const KEEP_EARLIER_OPTIONS: OptionNames<KeepEarlierOptions> = {
+  everyMs: true,
+  forMs: true,
+  most: true,
+}
+
 export type Retention = Readonly<Record<keyof KeepEarlierOptions, number>>
 
 /** @throws InvalidArgumentError */
 export function retentionOf(caller: string, options: KeepEarlierOptions | undefined): Retention | undefined {
   if (options === undefined) return undefined
   const call = `${caller}: keepEarlier`
-  requireKnownOptions(call, options, { everyMs: true, forMs: true, most: true })
+  requireKnownOptions(call, options, KEEP_EARLIER_OPTIONS)
   const { everyMs = 15 * 60_000, forMs = 7 * 86_400_000, most = 50 } = options
   for (const [name, ms] of Object.entries({ everyMs, forMs }))
     if (!(Number.isSafeInteger(ms) && ms > 0))

@@ -17,6 +17,8 @@ import { idleVariables, readVariables, variableOf } from '../../../src/node/conf
 import { coreOf } from '../../../src/node/internals.js'
 import { createRealEnvironment } from '../../../src/platform/real-environment.js'
 import { requireServerOptions } from '../../../src/server/settings.js'
+import { startServer } from '../../../src/server.js'
+import { TestMesh } from '../../../src/testing.js'
 import { virtualMesh } from '../virtual-mesh.js'
 
 const NAMES = { clusterId: 'sky', serverId: 'one', secret: new Uint8Array(32) }
@@ -96,6 +98,16 @@ t.test('all removed and unknown options are named at once', async (t) => {
     () => checkFile({ peer: [], colour: 1, ledger: { size: 1 } }),
     /(?=.*peer:)(?=.*colour:)(?=.*ledger\.size:)/s,
   )
+  const inGroups = {
+    aaa: 1,
+    player: { bbb: 1, session: { ccc: 1 } },
+    chunk: { ddd: 1 },
+    keepEarlier: { eee: 1 },
+  }
+  const ofGroups =
+    /^aaa: .*\nplayer\.bbb: .*\nplayer\.session\.ccc: .*\nchunk\.ddd: .*\nkeepEarlier\.eee: .*$/
+  await t.rejects(startServer(inGroups as never), ofGroups)
+  await t.rejects(new TestMesh().startServer('lobby', inGroups as never), ofGroups)
   const ofCall = (given: object) => () => requireKnownOptions('call', given, {})
   t.throws(ofCall({ refuseOutdated: 1, refuseMissing: 1 }), /refuseOutdated; .*\n.*refuseMissing; /)
   t.throws(ofCall({ ['x'.repeat(1_000)]: 1 }), /option x{64}…;/)
