@@ -2,6 +2,7 @@ import { InvalidArgumentError } from '../base/model/errors.js'
 import type { ItemKey, PreparedItem } from '../base/model/items/item-key.js'
 import { type OptionNames, requireKnownOptions } from '../base/model/options.js'
 import { TAKE_OVER_AFTER_MS, TAKE_OVER_SILENT_AFTER_MS } from '../base/model/timings.js'
+import type { CheckedTime } from '../base/util/checked-clock.js'
 import type { CheckpointScope } from '../durable/checkpoints/scope.js'
 import { type Container, checkContainer } from '../items/containers/container.js'
 import type { Amount } from '../items/storage/amounts.js'
@@ -94,8 +95,8 @@ export interface SaveWriteContext {
 export interface SaveMoment {
   /** By the wall clock of its server, in milliseconds since the Unix epoch. */
   readonly timeMs: number
-  /** @internal The same moment as `CheckedClock.surelyPassedMs` gives it, by which the store lets copies expire. */
-  readonly surelyPassedMs?: number | undefined
+  /** @internal The time by which the store lets copies expire. */
+  readonly checkedTime?: CheckedTime | undefined
   /** Whether it is the session's last one, as at a logout. */
   readonly isLast: boolean
   /** The copies that the game has asked for before this snapshot, oldest first. They may be kept once this save is stored, and may come again with the next. */

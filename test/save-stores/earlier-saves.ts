@@ -57,11 +57,12 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   }
   await until(() => keptOf('steve'), { is: 'logout 201,logout 101,logout 26,play 10' })
   t.equal(await keptOf('Jörg 界'), 'logout 0')
-  // Each of these logouts is a step of the search for expired copies, which the next one begins.
+  // This logout is a step of the search for expired copies, which the next one begins.
   const visitor = playerIn(open({ keepEarlier: { forMs: Number.MAX_SAFE_INTEGER } }), 'visitor')
-  for (let minute = 350; minute <= 1_100; minute += 150) await visitor(minute, true)
-  await steve(1_250, true)
-  await until(() => keptOf('steve'), { is: 'logout 1250,logout 201,logout 101' })
+  await visitor(1_050, true)
+  await until(() => keptOf('visitor'), { is: 'logout 1050' })
+  await steve(2_050, true)
+  await until(() => keptOf('steve'), { is: 'logout 2050,logout 201,logout 101' })
   await until(() => keptOf('Jörg 界'), { is: '' })
   await plain.delete('visitor')
 
@@ -69,7 +70,7 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   for await (const { id, save } of plain.readAll()) all.push([id, save?.state])
   t.strictSame(all.sort(), [
     ['Jörg 界', { minute: 0, name: '界\0' }],
-    ['steve', { minute: 1_250, name: '界\0' }],
+    ['steve', { minute: 2_050, name: '界\0' }],
   ])
 
   await plain.delete('steve')
@@ -78,8 +79,8 @@ export async function checkEarlierSaves(t: Test, open: (options: SaveStoresOptio
   t.equal(await keptOf('steve'), '', 'a copy that arrives after the deletion is removed')
 
   const alex = playerIn(stores, 'alex')
-  await alex(1_251, true)
-  await until(() => keptOf('alex'), { is: 'logout 1251' })
+  await alex(2_051, true)
+  await until(() => keptOf('alex'), { is: 'logout 2051' })
   await memorySaves().delete('alex', { from: plain.of('alex') })
   t.equal(await keptOf('alex'), '', 'the store that has replaced this one deletes them too')
   await checkThinning(t, open)

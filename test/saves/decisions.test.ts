@@ -48,26 +48,20 @@ t.test("accepting all saves of a server does not cover another server's", async 
   t.equal((await login(hub)).diamonds, steve.diamonds + 1)
 })
 
-t.test(
-  'expired acceptances are removed only to make room, since a wrong clock may have judged them',
-  async (t) => {
-    await using servers = await twoServers()
-    const { hub, mesh } = servers
-    const { store } = coreOf(hub).registry.parts
-    const value = Buffer.from(JSON.stringify({ untilMs: 0 }))
-    for (let batch = 0; batch < 63; batch++) {
-      const keys = Array.from({ length: 65 }, (_, at) => `accepted-save/player:old-${batch}-${at}`)
-      const success = keys.map((key) => ({ kind: 'put', key, value, lease: 0 }) as const)
-      await mesh.passUntil(store.transact({ comparisons: [], success }, LIMIT))
-    }
-    const countAfter = async (player: string) => {
-      await mesh.passUntil(hub.saves.acceptances.accept({ player }, LIMIT))
-      return store.list('accepted-save/').length
-    }
-    t.equal(await countAfter('ann'), 4_096)
-    t.equal(await countAfter('bob'), 3_997)
-  },
-)
+t.test('new acceptances remove a thousand that have expired', async (t) => {
+  await using servers = await twoServers()
+  const { hub, mesh } = servers
+  const { environment, registry } = coreOf(hub)
+  const acceptMany = async (name: string, count: number) => {
+    for (let number = 0; number < count; number++)
+      await hub.saves.acceptances.accept({ player: `${name}-${number}` }, LIMIT)
+    return registry.parts.store.list('accepted-save/').length
+  }
+  t.equal(await mesh.passUntil(acceptMany('old', 1_000)), 1_000)
+  const wallMs = environment.clock.wallMs.bind(environment.clock)
+  t.capture(environment.clock, 'wallMs', () => wallMs() + 31 * 86_400_000)
+  t.equal(await mesh.passUntil(acceptMany('new', 10)), 10)
+})
 
 for (const which of ['one save', 'the saves before a restore'])
   t.test(`accepting ${which} holds on every server, and not for a later save`, async (t) => {

@@ -10,12 +10,13 @@ const GAME = {
   player: { create: () => ({ bag: {} }), inventory: (hero: { bag: Record<string, number> }) => hero.bag },
 }
 
-async function network(t: Test, names: readonly string[]) {
+async function network(t: Test, names: readonly string[], keepEarlier: { most?: number } = {}) {
   const mesh = new TestMesh()
   t.teardown(() => mesh.stop())
-  const start = (name: string) => mesh.startServer(name, GAME)
+  const start = (name: string) => mesh.startServer(name, { ...GAME, keepEarlier })
   const servers: Awaited<ReturnType<typeof start>>[] = []
   for (const name of names) servers.push(await start(name))
+  const clocks = servers.map(({ node }) => (coreOf(node).environment.clock as VirtualClock).serverClock)
   const visit = async (at: number, id: string) => {
     await mesh.passUntil(servers[at]!.logIn(id).then(({ session }) => session.close()))
     await mesh.pass(3_000)
@@ -25,8 +26,11 @@ async function network(t: Test, names: readonly string[]) {
     servers,
     visit,
     copiesOf: async (id: string) => (await mesh.passUntil(servers[0]!.players.earlier(id))).length,
-    jump: (at: number, days: number) =>
-      (coreOf(servers[at]!.node).environment.clock as VirtualClock).serverClock.jump(days * DAY_MS),
+    jump: (at: number, days: number) => clocks[at]!.jump(days * DAY_MS),
+    async passDays(days: number) {
+      for (const clock of clocks) clock.leap(days * DAY_MS)
+      await mesh.pass(4_000)
+    },
     async restart(at: number) {
       await mesh.passUntil(servers[at]!.stop())
       servers[at] = await start(names[at]!)
@@ -52,16 +56,105 @@ for (const days of [46, -46])
     },
   )
 
-t.test('earlier saves expire after eight days of play', async (t) => {
+for (const restarts of [false, true])
+  t.test(
+    `earlier saves expire after a week of play, ${restarts ? 'with' : 'without'} daily restarts`,
+    async (t) => {
+      const { copiesOf, passDays, restart, visit } = await network(t, ['lone'])
+      await visit(0, 'ann')
+      const left = []
+      for (let day = 1; day <= 8; day++) {
+        await passDays(1)
+        if (restarts) await restart(0)
+        await visit(0, 'bob')
+        left.push(await copiesOf('ann'))
+      }
+      t.same(left, [1, 1, 1, 1, 1, 1, restarts ? 1 : 0, 0])
+    },
+  )
+
+for (const most of [2, 5])
+  t.test(`with ${most} places and daily restarts, the copies of a small game expire`, async (t) => {
+    const { copiesOf, mesh, passDays, restart, servers, visit } = await network(t, ['lone'], { most })
+    await visit(0, 'ann')
+    for (let day = 0; day < 21; day++) {
+      await visit(0, 'bob')
+      await passDays(1)
+      await restart(0)
+    }
+    await visit(0, 'bob')
+    const times = (await mesh.passUntil(servers[0]!.players.earlier('bob'))).map(({ timeMs }) => timeMs)
+    t.ok(times[0]! - times.at(-1)! <= 14 * DAY_MS, 'of a player who stays')
+    t.equal(await copiesOf('ann'), 0, 'of a player who has left')
+  })
+
+t.test('a lone server whose date is set forward day by day keeps the earlier saves', async (t) => {
   const { copiesOf, jump, visit } = await network(t, ['lone'])
   await visit(0, 'ann')
-  const left = []
-  for (let day = 1; day <= 9; day++) {
+  for (let day = 1; day <= 10; day++) {
     jump(0, 1)
     await visit(0, 'bob')
-    left.push(await copiesOf('ann'))
   }
-  t.same([left[6], left[8]], [1, 0])
+  t.equal(await copiesOf('ann'), 1)
+})
+
+t.test('a lone server whose clock is ahead for a second time keeps the earlier saves', async (t) => {
+  const { copiesOf, jump, passDays, visit } = await network(t, ['lone'])
+  jump(0, 46)
+  for (let day = 1; day <= 9; day++) {
+    await visit(0, 'bob')
+    await passDays(1)
+  }
+  jump(0, -46)
+  await visit(0, 'ann')
+  jump(0, 46)
+  await visit(0, 'bob')
+  t.equal(await copiesOf('ann'), 1)
+})
+
+t.test(
+  'a server that is ahead and restarts without its peer keeps the earlier saves for their week',
+  async (t) => {
+    const { copiesOf, jump, mesh, passDays, restart, servers, visit } = await network(t, ['wrong', 'right'])
+    jump(0, 46)
+    await restart(0)
+    for (let day = 1; day <= 9; day++) {
+      await passDays(1)
+      await visit(0, 'bob')
+      await visit(1, 'ann')
+    }
+    const before = await copiesOf('ann')
+    t.ok(before >= 7)
+    await mesh.passUntil(servers[1]!.stop())
+    await restart(0)
+    await visit(0, 'bob')
+    t.equal(await copiesOf('ann'), before)
+    for (let day = 1; day <= 7; day++) await passDays(1)
+    await visit(0, 'bob')
+    t.equal(await copiesOf('ann'), 0)
+  },
+)
+
+t.test('a clock that was once behind delays neither the end of copies nor that of acceptances', async (t) => {
+  const { copiesOf, jump, mesh, passDays, restart, servers, visit } = await network(t, ['right', 'wrong'])
+  for (const days of [-300, 300]) {
+    jump(1, days)
+    await restart(1)
+    await mesh.pass(10_000)
+  }
+  const { environment, gossip, registry } = coreOf(servers[0]!.node)
+  t.ok(environment.clock.wallMs() - gossip.time.nowMs() > 299 * DAY_MS, 'the time of the mesh stays behind')
+  const acceptedAfter = async (player: string) => {
+    await mesh.passUntil(servers[0]!.node.saves.acceptances.accept({ player }, {}))
+    return registry.parts.store.list('accepted-save/').map(({ key }) => key)
+  }
+  await visit(0, 'ann')
+  await acceptedAfter('ann')
+  for (let day = 1; day <= 8; day++) await passDays(1)
+  await visit(0, 'bob')
+  t.equal(await copiesOf('ann'), 0)
+  await passDays(23)
+  t.same(await acceptedAfter('bob'), ['accepted-save/player:bob'])
 })
 
 t.test('a server whose clock runs away from those of its mesh removes no earlier save', async (t) => {

@@ -87,11 +87,12 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const prepare: SaveParts['prepare'] = (item) => prepareItem(item, config.itemNamespace, definitions.textOf)
   const alert = alertOf(config.logger, environment)
   const { clock } = environment
-  const checkedClock = new CheckedClock(
-    () => clock.wallMs(),
-    () => gossip.time.nowMs(),
-  )
-  const acceptances = new Acceptances(registry.parts.store, clock, { ...parts, checkedClock }, config.logger)
+  const checkedClock = new CheckedClock(clock, {
+    meshMs: () => gossip.time.nowMs(),
+    hasMetAny: () => gossip.time.hasMetAny(),
+    startTimes: () => view.otherServers().map((server) => directory.get(server)?.startedMs ?? 0),
+  })
+  const acceptances = new Acceptances(registry.parts.store, { ...parts, checkedClock }, config.logger)
   const { disposable } = core
   const heardServers = () => view.otherServers().filter((server) => view.isHeard(server))
   const isRejoining = watchRejoining(

@@ -46,6 +46,7 @@ export class CopyWriter {
     private readonly originals: Originals,
     private readonly retention: Retention,
     /** Hears of a failure that follows the adding, and so costs no copy. */
+    private readonly surelyPassedMs: () => number,
     private readonly onUntidy: (error: unknown) => void,
   ) {}
 
@@ -105,7 +106,12 @@ export class CopyWriter {
     await this.clearDeleted([...newest.keys()], signal)
     const listed = await this.history.list([...newest.keys()], signal)
     const surplus = [...newest].flatMap(([saveId, added]) =>
-      surplusOf((listed.get(saveId) ?? []).map(describeCopy), added, this.retention).map((id) => ({
+      surplusOf(
+        (listed.get(saveId) ?? []).map(describeCopy),
+        added,
+        this.retention,
+        this.surelyPassedMs(),
+      ).map((id) => ({
         saveId,
         id,
       })),

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '../../base/model/errors.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { onAbort } from '../../base/util/abort.js'
+import type { CheckedTime } from '../../base/util/checked-clock.js'
 import { pause } from '../../base/util/deadline.js'
 import { remember } from '../../base/util/remember.js'
 import { strictJson } from '../../base/util/strict-json.js'
@@ -34,6 +35,8 @@ export class EarlierSaves {
   private readonly writer: CopyWriter | undefined
   private isAwaitedAtStop = false
   private isStopping = false
+  /** The time of the latest save, by which copies expire. */
+  private present: CheckedTime = { surelyPassedMs: 0, steadyForMs: 0 }
   private expiredAtMs = Number.NEGATIVE_INFINITY
   private expiring: Promise<void> | undefined
   private warnedAtMs = Number.NEGATIVE_INFINITY
@@ -47,7 +50,10 @@ export class EarlierSaves {
   ) {
     const onUntidy = (error: unknown) =>
       this.warn('Copies of saves are kept, but those that are no longer needed could not be removed', error)
-    this.writer = retention && new CopyWriter(environment.scheduler, history, originals, retention, onUntidy)
+    const surelyPassedMs = () => this.present.surelyPassedMs
+    this.writer =
+      retention &&
+      new CopyWriter(environment.scheduler, history, originals, retention, surelyPassedMs, onUntidy)
   }
 
   /** See `awaitCopiesAtStop`. */
@@ -72,6 +78,8 @@ export class EarlierSaves {
     const { environment, retention } = this
     if (!retention) return
     const { copies = [], isLast, timeMs } = moment
+    const present = moment.checkedTime ?? { surelyPassedMs: Math.floor(timeMs), steadyForMs: 0 }
+    this.present = present
     const keeping = copies.map(async ({ reason, ...copy }) =>
       // The stored format has a fixed set of reasons, so the game's own goes into a field of its own.
       this.keep(id, { ...copy, json: strictJson(copy.state), reason: 'play', keptFor: reason }),
@@ -82,7 +90,7 @@ export class EarlierSaves {
     const over = new AbortController()
     const warn = (error: unknown) =>
       this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
-    const expire = () => this.expireIfDue(moment.surelyPassedMs ?? timeMs, retention)
+    const expire = () => this.expireIfDue(present, retention)
     void Promise.all(keeping.map((kept) => kept.then(expire, warn))).finally(() => over.abort())
     if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
@@ -167,11 +175,16 @@ export class EarlierSaves {
     return copy.id
   }
 
-  private expireIfDue(nowMs: number, { forMs }: Retention): void {
+  private expireIfDue({ steadyForMs, surelyPassedMs: nowMs }: CheckedTime, retention: Retention): void {
+    const { forMs } = retention
     if (this.isStopping || Math.abs(nowMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = nowMs
     this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, async (signal) => {
-      const beforeMs = await expiredBefore(await this.history.timeline(signal), Math.floor(nowMs), forMs)
+      // However wrong a clock is, it measures ages correctly while it runs steadily.
+      const beforeMs =
+        steadyForMs >= forMs
+          ? nowMs - forMs
+          : await expiredBefore(await this.history.timeline(signal), nowMs, retention)
       if (beforeMs !== undefined) await this.history.expire(beforeMs, signal)
     }).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }

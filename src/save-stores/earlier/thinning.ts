@@ -2,7 +2,7 @@
  * Decides which copies of a save go when it has too many. Routine copies and those with a reason are thinned apart, and the latter
  * have at most half of the places, so that neither kind can push out the other.
  *
- * The copies in the middle of a run of equal ones go first, and then the one whose removal
+ * Overdue copies go first, then those in the middle of a run of equal ones, and then the one whose removal
  * leaves the smallest gap for its age. Copies are equal if their states, debts and carried marks are the same
  * JSON. The newest copy of each kind always stays, and with two places the oldest stays until it expires. The
  * test of this file checks the gaps that the manual promises.
@@ -13,6 +13,8 @@ import type { Retention } from './retention.js'
 const FINEST_AGE_MS = 60_000
 /** The weight of the scale's linear part. By the logarithm alone, the last days of a week would share one copy. */
 const EVEN_SPREAD = 5
+/** A copy is overdue at this multiple of the time for which it is kept. Until then, `expiredBefore` needs it as a step. */
+const OVERDUE_FACTOR = 2
 
 export interface ThinnedCopy {
   readonly id: string
@@ -26,6 +28,7 @@ export interface ThinnedCopy {
 interface Placed extends ThinnedCopy {
   /** The copy's age, on a scale along which the copies should be evenly spaced. */
   readonly position: number
+  readonly isOverdue: boolean
 }
 
 /** Returns the ids of the copies to remove. `added` has just been kept, and stays even if the clock of its server is behind. */
@@ -33,6 +36,7 @@ export function surplusOf(
   copies: readonly ThinnedCopy[],
   added: Pick<ThinnedCopy, 'id'>,
   { forMs, most }: Pick<Retention, 'forMs' | 'most'>,
+  surelyPassedMs: number,
 ): string[] {
   const isAdded = ({ id }: ThinnedCopy) => Number(id === added.id)
   const oldestFirst = copies.toSorted(
@@ -42,7 +46,8 @@ export function surplusOf(
   const placed = oldestFirst.map(({ fingerprint, hasReason, id, timeMs }): Placed => {
     const ageMs = oldestFirst.at(-1)!.timeMs - timeMs
     const position = Math.log(ageMs + FINEST_AGE_MS) + (EVEN_SPREAD * ageMs) / forMs
-    return { id, timeMs, fingerprint, hasReason, position }
+    const isOverdue = surelyPassedMs - timeMs > OVERDUE_FACTOR * forMs
+    return { id, timeMs, fingerprint, hasReason, position, isOverdue }
   })
   const surplus: string[] = []
   const thin = (hasReason: boolean, places: number): number => {
@@ -71,8 +76,9 @@ function leastNeeded(oldestFirst: readonly Placed[], spared: string): number {
  * Ranks a copy, and the lowest rank is removed first. The oldest outranks those in between, since it decides how far
  * back a player's restore can go.
  */
-function needFor({ fingerprint }: Placed, older?: Placed, newer?: Placed): number {
+function needFor({ fingerprint, isOverdue }: Placed, older?: Placed, newer?: Placed): number {
   if (!newer) return 4
+  if (isOverdue) return 0
   if (!older) return 3
   return fingerprint !== undefined && fingerprint === older.fingerprint && fingerprint === newer.fingerprint
     ? 1

@@ -1,14 +1,13 @@
 import { checkServerId } from '../../base/model/checks.js'
 import { NotFoundError, OverloadedError, SaveUnverifiableError } from '../../base/model/errors.js'
 import type { Logger } from '../../base/model/logger.js'
-import type { Clock } from '../../base/ports/environment.js'
 import type { StrongKeys, StrongOptions } from '../../consensus/group/strong-keys.js'
 import { type MarkFacts, parseMark, predatesRestore } from '../../durable/checkpoints/mark.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
 import { NUMBER_KEPT_MS } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
-/** The most single saves that are accepted at once. At that number, a new one removes some that have expired. */
+/** The most single saves that are accepted at once. Each new one removes some that have expired. */
 const MAX_ACCEPTED = 4_096
 const REMOVED_AT_ONCE = 100
 /** The time of a decision is stored with this added, since 0.10.0 reads it as the end of the acceptance. */
@@ -51,7 +50,6 @@ export class Acceptances {
 
   constructor(
     private readonly store: StrongKeys,
-    private readonly clock: Clock,
     private readonly parts: Pick<
       SaveParts,
       'checkedClock' | 'latestRestore' | 'log' | 'runningTime' | 'serverId'
@@ -170,14 +168,14 @@ export class Acceptances {
       .list(PREFIX)
       .map(({ key }) => key)
       .filter((key) => key !== PREFIX + scope)
-    // Expired ones go only to make room, because a clock that is ahead takes all of them for expired.
-    const expired =
-      keys.length < MAX_ACCEPTED ? [] : keys.filter((key) => !this.valid(key)).slice(0, REMOVED_AT_ONCE)
+    // An expired one that stayed would be in force again if the clocks were set back.
+    const expired = keys.filter((key) => !this.valid(key)).slice(0, REMOVED_AT_ONCE)
     if (keys.length - expired.length >= MAX_ACCEPTED)
       throw new OverloadedError(
         `${MAX_ACCEPTED} saves were accepted within 30 days, and no more are remembered`,
       )
-    await this.write(PREFIX + scope, { untilMs: this.clock.wallMs() + STAMP_AHEAD_MS }, options, expired)
+    const untilMs = this.parts.checkedClock.latestMs() + STAMP_AHEAD_MS
+    await this.write(PREFIX + scope, { untilMs }, options, expired)
   }
 
   /** Whether any acceptance applies to the save. Accepting all saves of a server does not cover a known outdated copy. */
@@ -247,7 +245,7 @@ export class Acceptances {
   private ownCutoff(decision: Acceptance): number {
     const { runningTime, serverId } = this.parts
     const published = this.publishedCutoff(serverId, decision)
-    const ageMs = Math.max(0, this.clock.wallMs() - decidedMs(decision))
+    const ageMs = Math.max(0, this.parts.checkedClock.latestMs() - decidedMs(decision))
     const [nowMs, sinceStartMs] = [runningTime.nowMs(), runningTime.sinceStartMs()]
     if (ageMs < sinceStartMs) return published ?? Math.floor(nowMs - ageMs)
     return Math.min(published ?? nowMs, Math.ceil(nowMs - sinceStartMs) - 1)
@@ -276,11 +274,10 @@ export class Acceptances {
     )
   }
 
+  /** An acceptance suspends a check, so it lapses by whichever clock says so first. */
   private valid(key: string): Acceptance | undefined {
     const found = this.read<Acceptance>(key)
-    return found && decidedMs(found) + NUMBER_KEPT_MS > this.parts.checkedClock.surelyPassedMs()
-      ? found
-      : undefined
+    return found && decidedMs(found) + NUMBER_KEPT_MS > this.parts.checkedClock.latestMs() ? found : undefined
   }
 
   private read<Value>(key: string): Value | undefined {

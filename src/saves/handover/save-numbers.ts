@@ -200,7 +200,7 @@ export class SaveNumbers {
   }
 
   private unexpired(values: readonly ObjectValue[]): ObjectValue[] {
-    const oldest = (this.parts.checkedClock.surelyPassedMs() - NUMBER_KEPT_MS) / MINUTE_MS
+    const oldest = (this.parts.checkedClock.earliestMs() - NUMBER_KEPT_MS) / MINUTE_MS
     return values.filter((value) => (value[3] as number) > oldest)
   }
 

@@ -135,8 +135,8 @@ export class SessionSnapshots {
     // Every save asks about the freed ids, so that the answer is up to date for the last one.
     const isClean = freedIds.areKnownEverywhere(key) && isSettled && isLast
     const holdings = this.holdings(stock)
-    const surelyPassedMs = this.parts.checkedClock.surelyPassedMs()
-    const moment = { timeMs: host.environment.clock.wallMs(), surelyPassedMs, ...occasion }
+    const checkedTime = this.parts.checkedClock.checkedTime()
+    const moment = { timeMs: host.environment.clock.wallMs(), checkedTime, ...occasion }
     return { json, holdings, moment, isSettled, isClean }
   }
 

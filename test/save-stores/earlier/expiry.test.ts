@@ -6,11 +6,12 @@ import { timelineOf } from '../../../src/save-stores/earlier/save-history.js'
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const WEEK_MS = 7 * DAY_MS
+const RETENTION = { forMs: WEEK_MS, most: 50 }
 
 t.test('in a busy store, a copy expires after eight days', async (t) => {
   const times = Array.from({ length: 500 }, (_, hour) => hour * HOUR_MS)
-  t.equal(await expiredBefore(timelineOf(times), 20 * DAY_MS, WEEK_MS), 12 * DAY_MS + 1)
-  t.equal(await expiredBefore(timelineOf(times), 7 * DAY_MS, WEEK_MS), undefined)
+  t.equal(await expiredBefore(timelineOf(times), 20 * DAY_MS, RETENTION), 12 * DAY_MS + 1)
+  t.equal(await expiredBefore(timelineOf(times), 7 * DAY_MS, RETENTION), undefined)
 })
 
 t.test('a clock that runs ahead for any time lets no copy expire before its week is over', async (t) => {
@@ -20,7 +21,8 @@ t.test('a clock that runs ahead for any time lets no copy expire before its week
     fc.nat(30),
     fc.nat(30),
     fc.nat(4_000),
-    async (gaps, from, length, days) => {
+    fc.integer({ min: 2, max: 60 }),
+    async (gaps, from, length, days, most) => {
       let copies: { trueMs: number; timeMs: number }[] = []
       let trueMs = 0
       for (const [at, gapMs] of gaps.entries()) {
@@ -28,7 +30,10 @@ t.test('a clock that runs ahead for any time lets no copy expire before its week
         const timeMs = trueMs + (at >= from && at < from + length ? days * DAY_MS : 0)
         copies.push({ trueMs, timeMs })
         const beforeMs =
-          (await expiredBefore(timelineOf(copies.map((copy) => copy.timeMs)), timeMs, WEEK_MS)) ?? 0
+          (await expiredBefore(timelineOf(copies.map((copy) => copy.timeMs)), timeMs, {
+            ...RETENTION,
+            most,
+          })) ?? 0
         if (copies.some((copy) => copy.timeMs < beforeMs && trueMs - copy.trueMs < WEEK_MS)) return false
         copies = copies.filter((copy) => copy.timeMs >= beforeMs)
       }

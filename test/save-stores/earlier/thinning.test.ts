@@ -13,11 +13,11 @@ function shelfOf(most: number) {
   let count = 0
   const shelf = {
     kept: [] as ThinnedCopy[],
-    add(addition: Partial<Addition> & Pick<Addition, 'timeMs'>) {
+    add(addition: Partial<Addition> & Pick<Addition, 'timeMs'>, surelyPassedMs = addition.timeMs) {
       const id = String(count++).padStart(8, '0')
       const added = { id, fingerprint: id, hasReason: false, ...addition }
       const all = [...shelf.kept, added]
-      const surplus = surplusOf(all, added, { forMs: WEEK_MS, most })
+      const surplus = surplusOf(all, added, { forMs: WEEK_MS, most }, surelyPassedMs)
       shelf.kept = all.filter((copy) => !surplus.includes(copy.id))
       return { added, all, removed: all.filter((copy) => surplus.includes(copy.id)) }
     },
@@ -88,17 +88,24 @@ t.test('the oldest and newest of each kind stay, and the middles of equal ones g
 t.test('a lowered bound is met at once, and the order of the listing does not matter', async (t) => {
   holds((all, most) => {
     const copies = all.map((copy, at) => ({ ...copy, id: String(at) }))
-    const surplus = (listed: ThinnedCopy[]) => surplusOf(listed, { id: '0' }, { forMs: WEEK_MS, most })
+    const surplus = (listed: ThinnedCopy[]) => surplusOf(listed, { id: '0' }, { forMs: WEEK_MS, most }, 0)
     ensure(copies.length - new Set(surplus(copies)).size <= most, 'too many copies')
     ensure(surplus(copies).join() === surplus(copies.toReversed()).join(), 'the order matters')
   })
   t.pass()
 })
 
+t.test('an overdue copy goes before any other', async (t) => {
+  const shelf = shelfOf(3)
+  for (const timeMs of [0, 2 * WEEK_MS, 2 * WEEK_MS + 1]) shelf.add({ timeMs })
+  t.match(shelf.add({ timeMs: 2 * WEEK_MS + 2 }).removed, [{ timeMs: 0 }])
+})
+
 t.test('the copies of a clock that is weeks ahead do not push out all others', async (t) => {
   const shelf = shelfOf(50)
   for (let hour = 0; hour < 168; hour++) shelf.add({ timeMs: hour * HOUR_MS })
-  for (let minute = 0; minute < 100; minute++) shelf.add({ timeMs: 7 * WEEK_MS + minute * MINUTE_MS })
+  for (let minute = 0; minute < 100; minute++)
+    shelf.add({ timeMs: 7 * WEEK_MS + minute * MINUTE_MS }, WEEK_MS)
   const days = shelf.kept.map(({ timeMs }) => Math.floor(timeMs / (24 * HOUR_MS)))
   t.same([...new Set(days)], [0, 1, 2, 3, 4, 5, 6, 49])
 })
