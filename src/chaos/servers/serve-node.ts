@@ -231,6 +231,8 @@ async function nodeOptions(params: StartParams, environment: RoutedEnvironment):
     serverId,
     secret: Uint8Array.from(Buffer.from(secret, 'hex')),
     dataDir,
+    // A clone stands for an owner who has answered that it is a copy.
+    confirmMoves: !params.isClone,
     ...(backend ? { backend } : { listen: { host: '127.0.0.1', port: 0 }, advertise, peers, found }),
     ...(params.hasTiers && { tiersAbove: 2, raft: { maxVoters: 3 } }),
     ...(params.isKeeper && { keeper: true }),

@@ -5,6 +5,7 @@ import type { ReplicaId } from '../../base/model/identity.js'
 import type { Channel, Clock, Scheduler } from '../../base/ports/environment.js'
 import { pause } from '../../base/util/deadline.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
+import type { WitnessedEnd } from './core/evidence.js'
 import type { Link, LinkDownReason } from './link.js'
 import { whereaboutsIn } from './successors.js'
 
@@ -25,19 +26,6 @@ const KNOCK_MS = 1_000
 const WATCH = { everyMs: 2_000, forMs: 3_600_000 } as const
 /** A port that has been out of sight for longer may have had a process that played. One lost knock fits into this time. */
 const OUT_OF_SIGHT_MS = 3 * WATCH.everyMs
-
-/** The end of a process that was heard until its side closed the link. */
-export interface WitnessedEnd {
-  readonly machine: string
-  /** The monotonic time of the end. */
-  readonly atMs: number
-  /** For how long before its end the process had been heard without a gap. */
-  readonly steadyMs: number
-  /** Whether the process's own port has been reachable ever since, and its server has not listened there. */
-  readonly isPortInSight: boolean
-  /** The key of the server that answered the latest knock at that port. */
-  readonly occupant: Uint8Array | undefined
-}
 
 interface PeerProcess {
   readonly instanceId: string

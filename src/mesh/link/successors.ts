@@ -1,6 +1,8 @@
 /** What the hellos of lasting servers say about where they run, and the empty servers that ask for a member's name. */
+
 import type { Clock } from '../../base/ports/environment.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
+import type { Successor, Whereabouts } from './core/evidence.js'
 import { RECONNECT_MAX_MS } from './link-manager-options.js'
 
 /** Begins the feature by which a lasting server names its machine. */
@@ -11,12 +13,6 @@ const ONLY_PROCESS_FEATURE = 'only-process'
 export const WAS_RETIRED_FEATURE = 'was-retired'
 /** A refused server keeps dialling, so one that has not been seen for this long has gone. */
 const SIGHTING_LASTS_MS = 3 * RECONNECT_MAX_MS
-
-export interface Whereabouts {
-  /** Undefined unless the server is lasting, and of a release that says so. */
-  readonly machine: string | undefined
-  readonly isOnlyProcess: boolean
-}
 
 export function whereaboutsFeatures({ isOnlyProcess, machine }: Whereabouts): string[] {
   if (machine === undefined) return []
@@ -29,15 +25,6 @@ export function whereaboutsIn(features: Iterable<string>): Whereabouts {
     machine: all.find((feature) => feature.startsWith(MACHINE_FEATURE))?.slice(MACHINE_FEATURE.length),
     isOnlyProcess: all.includes(ONLY_PROCESS_FEATURE),
   }
-}
-
-/** A server that has never loaded its mesh, and is refused because a member with another key has its name. */
-export interface Successor extends Whereabouts {
-  readonly publicKey: Uint8Array
-  readonly wasRetired: boolean
-  /** The monotonic times at which it was first and last refused. */
-  readonly firstSeenMs: number
-  readonly lastSeenMs: number
 }
 
 export class Successors {

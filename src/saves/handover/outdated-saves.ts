@@ -1,7 +1,6 @@
 import { SaveUnverifiableError } from '../../base/model/errors.js'
 import type { SaveMark } from '../core/save-mark.js'
 import type { SaveParts } from '../save-parts.js'
-import type { Finding, LossReports } from './loss-reports.js'
 
 /** The most replaced saves that are remembered. The one with the oldest login is forgotten first. */
 const MAX_REMEMBERED = 16_384
@@ -13,6 +12,21 @@ const MAX_QUOTED = 5
 interface Report {
   readonly message: string
   readonly untilMs: number
+}
+
+/**
+ * 'outdated': an older copy of a save was presented. 'doubled': a stored save has or lacks items that had left or
+ * arrived outside storages.
+ */
+export type Finding = 'outdated' | 'doubled'
+
+/** Keeps the reports of items that may be lost or doubled. */
+export interface Losses {
+  /** The number of reports that had no room. */
+  readonly omitted: number
+  add(kind: Finding, message: string): void
+  /** The messages of one kind, the latest first. */
+  messages(kind: Finding): string[]
 }
 
 interface ReportFields {
@@ -39,7 +53,7 @@ export class OutdatedSaves {
 
   constructor(
     private readonly parts: Pick<SaveParts, 'acceptances' | 'alert' | 'host' | 'log' | 'serverId'>,
-    readonly losses: LossReports,
+    private readonly losses: Losses,
   ) {}
 
   /** What the health check has to report, if anything. */

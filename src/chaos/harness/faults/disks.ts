@@ -1,7 +1,4 @@
-import { writeTextFile } from '../../../base/util/text-file.js'
-import { COPY_FILE } from '../../../durable/commit/copied-directory.js'
 import { ProcessFailure } from '../../../platform/forked-program.js'
-import { createRealDisk } from '../../../platform/real-disk.js'
 import { copyTree, emptyDirectory, flipMiddleByte } from '../../../platform/temporary-directory.js'
 import type { DiskCondition } from '../../servers/faulty-disk.js'
 import type { ChaosServer } from '../chaos-server.js'
@@ -103,7 +100,6 @@ export function clone(stage: Stage, name: string, others: readonly string[]): Fa
   const begin = async () => {
     const twin = await stage.addClone(name, others)
     await original.copyTo(twin.dataDir)
-    await writeTextFile(createRealDisk(), { directory: twin.dataDir, name: COPY_FILE }, '')
     const heal = await split(stage, ...sides).begin()
     await twin.resume()
     return async () => {

@@ -1,6 +1,5 @@
 import { sameBytes } from '../../../base/util/same-bytes.js'
-import type { WitnessedEnd } from '../../link/peer-processes.js'
-import type { Successor } from '../../link/successors.js'
+import type { Successor, WitnessedEnd } from '../../link/core/evidence.js'
 
 /** Where nobody can watch the port, only a short time keeps a further process from having played in between. */
 const DECLARED_WITHIN_MS = 60_000

@@ -3,6 +3,7 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
 import { isoTime } from '../../base/util/time-text.js'
+import type { Finding, Losses } from '../../saves/handover/outdated-saves.js'
 
 const FILE_NAME = 'losses.json'
 /** Beyond this number the oldest reports are only counted. */
@@ -24,19 +25,13 @@ const storedReports = v.pipe(
 
 type Stored = v.InferOutput<typeof storedReports>
 
-/**
- * 'outdated': an older copy of a save was presented. 'doubled': a stored save has or lacks items that had left or
- * arrived outside storages.
- */
-export type Finding = Stored['reports'][number]['kind']
-
 interface LossReportsOptions {
   readonly dataDir?: string | undefined
   readonly logger: Logger
 }
 
 /** The reports of items that may be lost or doubled. They stay in the data directory until an operator dismisses them. */
-export class LossReports {
+export class LossReports implements Losses {
   /** Settles when the file has all changes so far. It never rejects. */
   private written: Promise<void> = Promise.resolve()
   private isWriteDue = false
@@ -69,7 +64,6 @@ export class LossReports {
     return reports
   }
 
-  /** The messages of one kind, the latest first. */
   messages(kind: Finding): string[] {
     return this.stored.reports
       .filter((report) => report.kind === kind)
@@ -79,7 +73,6 @@ export class LossReports {
       .reverse()
   }
 
-  /** The number of reports that had no room. */
   get omitted(): number {
     return this.stored.omitted
   }

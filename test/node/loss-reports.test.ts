@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
 import { coreOf } from '../../src/node/internals.js'
 import { findingsOf } from '../findings.js'
-import { virtualMesh } from '../node/virtual-mesh.js'
+import { virtualMesh } from './virtual-mesh.js'
 
 const FILE = '/data/losses.json'
 /** The first version of the file, which every later release must read. */
