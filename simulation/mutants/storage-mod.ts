@@ -9,6 +9,7 @@ import { RegistryMirror } from '../../src/game-files/registries/registry-mirror.
 import { SyncAwarePersistence } from '../../src/game-files/sync-aware-persistence.js'
 import { NamedSubscribers, SUBSCRIBER_KEPT_MS } from '../../src/items/events/named-subscribers.js'
 import { coreOf } from '../../src/node/internals.js'
+import { StandingReport } from '../../src/node/lifecycle/standing-report.js'
 import { Counters } from '../../src/node/provider/counters.js'
 import { MeshSyncProvider } from '../../src/node/provider/mesh-sync-provider.js'
 import type { Mutant } from './mutant.js'
@@ -64,6 +65,8 @@ const commitUnwritten: Mutant = {
   apply(run) {
     const driver = RaftDriver.prototype as unknown as { writeCommit(): void }
     run.override(driver, 'writeCommit', () => () => undefined)
+    // A stop that reaches a majority journals the commit index with its report, which would hide the defect.
+    run.override(StandingReport.prototype, 'leave', () => async () => undefined)
   },
 }
 
