@@ -50,7 +50,7 @@ export const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'a-request-that-comes-again-grants-again': 3,
   'a-restart-begins-the-running-time-anew': 4,
   'a-restart-forgets-the-insertions': 22,
-  'a-restart-forgets-the-last-commits': 8,
+  'a-restart-forgets-the-last-commits': 23,
   'a-restart-forgets-the-newest-instance': 12,
   'a-restart-forgets-the-shares': 15,
   'a-restore-returns-what-was-banked': 3,
