@@ -135,8 +135,8 @@ t.test(
   },
 )
 
-t.test('a clock that was once behind delays neither the end of copies nor that of acceptances', async (t) => {
-  const { copiesOf, jump, mesh, passDays, restart, servers, visit } = await network(t, ['right', 'wrong'])
+t.test('a clock that was once behind does not delay the end of acceptances', async (t) => {
+  const { jump, mesh, passDays, restart, servers } = await network(t, ['right', 'wrong'])
   for (const days of [-300, 300]) {
     jump(1, days)
     await restart(1)
@@ -148,13 +148,22 @@ t.test('a clock that was once behind delays neither the end of copies nor that o
     await mesh.passUntil(servers[0]!.node.saves.acceptances.accept({ player }, {}))
     return registry.parts.store.list('accepted-save/').map(({ key }) => key)
   }
-  await visit(0, 'ann')
   await acceptedAfter('ann')
-  for (let day = 1; day <= 8; day++) await passDays(1)
-  await visit(0, 'bob')
-  t.equal(await copiesOf('ann'), 0)
-  await passDays(23)
+  await passDays(31)
   t.same(await acceptedAfter('bob'), ['accepted-save/player:bob'])
+})
+
+t.test('two servers that share a wrong clock remove no earlier save of a third', async (t) => {
+  const { copiesOf, jump, passDays, restart, visit } = await network(t, ['right', 'one', 'two'])
+  for (const wrong of [1, 2]) {
+    jump(wrong, 46)
+    await restart(wrong)
+  }
+  await visit(1, 'bob')
+  for (let day = 1; day <= 8; day++) await passDays(1)
+  await visit(0, 'ann')
+  await visit(1, 'bob')
+  t.equal(await copiesOf('ann'), 1)
 })
 
 t.test('a server whose clock runs away from those of its mesh removes no earlier save', async (t) => {

@@ -66,9 +66,11 @@ export class CheckedClock {
       !this.others.hasMetAny() &&
       now.sinceMs - this.startedMs < DOUBT_MS &&
       this.others.startTimes().length > 0
+    // Start times do not outvote the mesh here, since servers on one machine share a wrong clock.
+    const meshMs = this.others.meshMs()
     const steadyMs = now.sinceMs + (this.doubted ? this.trusted : now).leadMs
     return {
-      surelyPassedMs: isUnchecked ? 0 : Math.round(Math.min(steadyMs, this.earliestMs())),
+      surelyPassedMs: isUnchecked ? 0 : Math.round(steadyMs - meshMs < WRONG_FROM_MS ? steadyMs : meshMs),
       steadyForMs: now.sinceMs - this.trusted.sinceMs,
     }
   }
