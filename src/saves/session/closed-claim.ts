@@ -141,14 +141,13 @@ export class ClosedClaim {
     claim: Claim,
     signal?: AbortSignal,
   ): Promise<StoredSave<unknown> | undefined> {
-    try {
-      const stored = await this.readUnclaimed(signal)
-      if (stored?.mark !== claim.save.mark.text) return stored
-      claim.loaded = { save: { ...stored, mark: claim.closed.text } }
-      return claim.loaded.save
-    } finally {
-      if (!claim.loaded) this.withdraw(claim)
+    const stored = await this.readUnclaimed(signal)
+    if (stored?.mark !== claim.save.mark.text) {
+      this.withdraw(claim)
+      return stored
     }
+    claim.loaded = { save: { ...stored, mark: claim.closed.text } }
+    return claim.loaded.save
   }
 
   private async readUnclaimed(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
