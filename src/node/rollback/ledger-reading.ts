@@ -68,6 +68,9 @@ export class LedgerReading {
     const search = { by: RESTORE_BY, loose: true, sinceMs, limit: MAX_LINES_ASKED }
     const fed: StoredLine[] = []
     const isFed = await this.walk(search, (line) => fed.push(line))
+    // The survey has left the copies of this server's own lines out, so they cannot stand in now.
+    if (this.hasLedger && !isFed && this.doubts.get('silent')?.error === undefined)
+      throw stoppedAnswering(this.serverId)
     const read = new Set(isFed ? this.copies : [])
     const others = this.history.parts.filter((part) => !read.has(part) && overlaps(part.span, { sinceMs }))
     const unfed: StoredLine[] = []
@@ -219,11 +222,11 @@ export class LedgerReading {
       if (!details) {
         // The planner cannot give back the lines that it has been fed.
         if (before !== undefined || keeper !== undefined)
-          throw new NotRunningError(
-            error === undefined
-              ? `${keeper ?? this.serverId} stopped answering while its ledger was read: repeat the command`
-              : `${keeper ?? this.serverId} ${whyUnanswered(answer)}: repair that, and repeat the command`,
-          )
+          throw error === undefined
+            ? stoppedAnswering(keeper ?? this.serverId)
+            : new NotRunningError(
+                `${keeper ?? this.serverId} ${whyUnanswered(answer)}: repair that, and repeat the command`,
+              )
         return this.doubtAbsence(answer) ?? false
       }
       if (keptSinceMs !== undefined && keptSinceMs > sinceMs) this.doubt('removed', { timeMs: keptSinceMs })
@@ -250,6 +253,10 @@ export class LedgerReading {
       return { ...entry, origin: { run: isNamed ? run.id : UNNAMED_RUN, position, isOwn: true } }
     })
   }
+}
+
+export function stoppedAnswering(serverId: string): NotRunningError {
+  return new NotRunningError(`${serverId} stopped answering while its ledger was read: repeat the command`)
 }
 
 function fileOf(position: number): number {

@@ -11,7 +11,7 @@ import type { Cover, Planner, Selection } from './core/planner.js'
 import { type Restore, restoreOf } from './core/restores.js'
 import { type CopyFacts, forWorld, isExcused, usableCopies } from './core/usable-copies.js'
 import type { Doubt } from './doubts.js'
-import { type Cut, LedgerReading, type ReadingParts } from './ledger-reading.js'
+import { type Cut, LedgerReading, type ReadingParts, stoppedAnswering } from './ledger-reading.js'
 
 /** How many ledgers are read at once. Each answer takes up to 2 MiB. */
 const READ_AT_ONCE = 8
@@ -26,6 +26,7 @@ export async function readLedgers(
 ): Promise<{ covers: Cover[]; doubts: Doubt[] }> {
   const readings = await readingsOf(core, selection, limit)
   const cuts = new Map<LedgerReading, Cut>()
+  const withRestores = new Set<LedgerReading>()
   // A player's restore on one server has reversed the operations of all of them.
   await forEach(readings, limit, async (reading) => {
     const { fed, unfed } = await reading.restoreLines()
@@ -33,12 +34,15 @@ export async function readLedgers(
     if (cut) {
       planner.addRestores(reading.serverId, fed, unfed)
       cuts.set(reading, cut)
+      if (fed.length > 0) withRestores.add(reading)
     } else planner.addRestores(reading.serverId, [], [...(fed ?? []), ...unfed])
   })
   const covers: Cover[] = []
   await forEach([...cuts.keys()], limit, async (reading) => {
     const cover = await reading.feed(planner, selection, cuts.get(reading)!)
     if (cover) covers.push(cover)
+    // The planner already counts on reversing the selected ones of those restores.
+    else if (withRestores.has(reading)) throw stoppedAnswering(reading.serverId)
   })
   const covered = new Set(covers.map(({ serverId }) => serverId))
   await forEach(readings, limit, (reading) => reading.checkClock(selection, covered.has(reading.serverId)))

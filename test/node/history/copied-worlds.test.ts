@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { readLines } from '../../../src/history/read-lines.js'
 import { type MeshLedgerEntry, type MeshNode, memorySaves } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
+import { LedgerReading } from '../../../src/node/rollback/ledger-reading.js'
 import { type RollbackRequest, Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../../src/testing.js'
 import { gameOn, storedItems } from '../../desk/game.js'
@@ -250,4 +251,26 @@ for (const obstacle of ['has crashed', 'has left while a keeper is away', 'does 
     await mend()
     await mesh.pass(10_000)
     t.strictSame(await rollBack(withRestore), [100n, 0n, 0n], 'the theft and its restore cancel out')
+  })
+
+for (const step of ['restoreLines', 'feed'] as const)
+  t.test(`a plan is refused if the server of a restore stops before ${step}`, async (t) => {
+    const { desk, mesh, mine } = await network(t, [], [])
+    desk.storage('bank').deposit(DIAMOND, 100)
+    await mesh.pass(4_000)
+    const sinceMs = Math.floor(coreOf(desk).environment.clock.wallMs())
+    await mesh.pass(2_000)
+    await mesh.passUntil(desk.storage('bank').take(DIAMOND, 50, STEVE))
+    mine.storage('bank').deposit(DIAMOND, 50, { by: `restore:${new Date(sinceMs).toISOString()}` })
+    await mesh.pass(4_000)
+    const reading = LedgerReading.prototype as unknown as Record<string, (...args: unknown[]) => unknown>
+    const original = reading[step]!
+    t.teardown(() => Object.assign(reading, { [step]: original }))
+    reading[step] = async function (this: LedgerReading, ...args) {
+      if (this.serverId === 'mine') await mine.stop()
+      return original.apply(this, args)
+    }
+    await t.rejects(mesh.passUntil(new Rollbacks(desk).draft({ storage: 'bank', sinceMs }, LIMIT)), {
+      message: /mine stopped answering/,
+    })
   })
