@@ -89,7 +89,7 @@ t.test('a wiped server whose name is in use learns of the way back', async (t) =
   await second.next()
   const wiped = new RunningHere(t, [...enter, `${root}/wiped`])
   t.equal(await wiped.exit, 77)
-  t.match(wiped.stderr, /silo-mesh release/)
+  t.match(wiped.stderr, /silo-mesh members retire/)
   for (const server of [second, first]) t.equal(await server.interrupt(), 0)
 })
 

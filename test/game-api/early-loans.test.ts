@@ -1,4 +1,5 @@
 import t from 'tap'
+import { MessageType } from '../../src/base/codec/message-type.js'
 import { TestMesh } from '../../src/testing/test-mesh.js'
 import { gameOf, type Json, move } from './virtual-game.js'
 
@@ -6,6 +7,8 @@ import { gameOf, type Json, move } from './virtual-game.js'
 const WAIT = { timeoutMs: 300 }
 /** The number of the second server of a mesh. */
 const FACTORY = 1
+/** How a request for rights in the shared partition begins. A relayed delta names the same items. */
+const BORROW = Buffer.of(MessageType.borrow, 0x60)
 const kinds = Array.from({ length: 50 }, (_, number) => `part_${number}`)
 const amountsOf = (results: Json[]) => results.map(({ amount, error }) => error?.code ?? amount)
 
@@ -108,7 +111,8 @@ t.test(
     // The cut only delays what is sent, so the holder may still grant what it was asked for in time.
     const askedMs: number[] = []
     mesh.onFrame = (from, _to, sentUs, frame) => {
-      if (from === FACTORY && Buffer.from(frame).includes('ruby')) askedMs.push(sentUs / 1_000)
+      const bytes = Buffer.from(frame)
+      if (from === FACTORY && bytes.includes(BORROW) && bytes.includes('ruby')) askedMs.push(sentUs / 1_000)
     }
     const results = await request(['gem', 'ruby', ...kinds].map((item) => move('take', item, 20, WAIT)))
     t.same(amountsOf(results), ['0', '0', ...Array(50).fill('20')])

@@ -34,7 +34,7 @@ async function network(t: Test, kind: 'game' | 'disposable' = 'game') {
   const keeper = await mesh.start('keeper', { kind: 'keeper', ...far })
   await mesh.start('spare', { kind: 'keeper', ...far })
   const next = await mesh.startServer('next', GAME)
-  const startLost = () => mesh.startServer('lost', { ...GAME, ...far, kind })
+  const startLost = () => mesh.startServer('lost', { ...GAME, ...far, kind, confirmMoves: false })
   const lost = await startLost()
   keeper.storage('vault').deposit(ORE, 100)
   await mesh.pass(3_000)

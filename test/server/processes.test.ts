@@ -89,7 +89,7 @@ async function checkStores(t: Test, SAVES: string, other: string) {
   t.match(await staging.logIn('bob'), {
     code: 'SAVE_STORE_FOREIGN',
     message:
-      /another mesh of the same name.*emptied\. If this server has lost its data directory .*`silo-mesh release staging -d <its directory>` on one of them.*use-store/,
+      /another mesh of the same name.*emptied\. If this server has lost its data directory .*as `peers`, and start it.*use-store/,
   })
   await staging.stop()
 

@@ -45,7 +45,7 @@ t.test('every server refuses a token that is expired, revoked or altered', async
   await t.rejects(mesh.redeem(encodeToken(good), 'b', 'x'), {
     code: 'JOIN_REFUSED',
     reason: 'name-in-use',
-    message: /lost its disk, run `silo-mesh release .* Otherwise take another name/,
+    message: /lost its disk, run `silo-mesh members retire .* Otherwise take another name/,
   })
   await t.rejects(mesh.redeem(encodeToken({ ...good, server_keys: [new Uint8Array(32)] }), 'x'), {
     code: 'JOIN_REFUSED',

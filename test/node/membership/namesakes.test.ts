@@ -36,6 +36,7 @@ async function network(t: Test, way: Way, { isAlone = false, hasDisk = true, sta
     return mesh.start(machine, {
       ...shared,
       ...own,
+      confirmMoves: false,
       ...(isAlone && machine === 'zone' && { peers: [] }),
     } as TestNodeOptions)
   }
