@@ -9,7 +9,7 @@ export const COVERING = wordsOf(`
   freeing+packs:1 membership+packs:2 worlds+packs:2 expiry:10 altered-cells:6 alone:6 long-lives:1
   copy-hunt:12 older-copy-hunt:3 lock-hunt:16 checkpoints:4 crossings:4 last-holder-hunt:3 backends:14 distant:2
   moves:4 worlds:9 world-hunt:2 rollbacks:4 checkpoints+keepers:3 saves+keepers:2 take-overs+keepers:2
-  backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:8
+  backends+keepers:2 worlds+keepers:1 keeper-upkeep:3 keeper-retirement:8 renamed-saves+keepers:3 ageing:10
   disposables:3 histories:1 backups:6 mixed+beats:4 take-overs+keepers+beats:4
   withdrawals+beats:2 fair+beats:2 containers+beats:2 backups+beats:2 histories+beats:1
   ageing+beats:1 deals:28 cheats:4 storage-mod:20 chests+rationing:2 factory:6 engines:3
