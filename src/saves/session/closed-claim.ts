@@ -141,13 +141,14 @@ export class ClosedClaim {
     claim: Claim,
     signal?: AbortSignal,
   ): Promise<StoredSave<unknown> | undefined> {
-    const stored = await this.readUnclaimed(signal)
-    if (stored?.mark !== claim.save.mark.text) {
-      this.withdraw(claim)
-      return stored
+    try {
+      const stored = await this.readUnclaimed(signal)
+      if (stored?.mark !== claim.save.mark.text) return stored
+      claim.loaded = { save: { ...stored, mark: claim.closed.text } }
+      return claim.loaded.save
+    } finally {
+      if (!claim.loaded) this.withdraw(claim)
     }
-    claim.loaded = { save: { ...stored, mark: claim.closed.text } }
-    return claim.loaded.save
   }
 
   private async readUnclaimed(signal?: AbortSignal): Promise<StoredSave<unknown> | undefined> {
