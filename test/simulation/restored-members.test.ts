@@ -6,7 +6,7 @@ import { drawRunOptions } from '../../simulation/run/options.js'
 import { simulate } from '../../simulation/run/simulate.js'
 
 /** One in which the copy knows that there are three voters, and nobody knows that it is one. */
-const SEED = 6
+const SEED = 3
 
 t.test('a voter whose disk went back to an older copy breaks no promise of the group', async (t) => {
   const { violation, excuse } = await simulate(drawRunOptions(SEED, 'older-copy-hunt'))
