@@ -200,12 +200,11 @@ t.test('damaged packs are refused with a clear message, and another source is tr
   file!.load = async (start, length) =>
     Buffer.from(await load(start, length)).fill(7, 20, start === 0 ? 21 : 20)
   await mesh.passUntil(c.ready)
+  // A copy also begins anew when two servers have dialled each other, and one link replaces the other.
   t.same(
-    lines.filter((line) => line.includes('packs')),
+    lines.filter((line) => /packs .*(are refused|were copied)/.test(line)),
     [
-      'copying the packs of a peer',
       `the copied packs of ${bad} are refused: the frame at byte 16 fails its checksum. Check the disk of ${bad}. This server loads in another way`,
-      'copying the packs of a peer',
       'the packs of a peer were copied',
     ],
   )
