@@ -314,7 +314,7 @@ export class NodeCore implements DeskHost, StorageHost {
     this.garbageCollector = createGarbageCollector(parts, this.duplicates)
     this.state = new SharedState(shared, this.gossip.time, this)
     this.worldLoads = new WorldLoads(this)
-    this.inheritedWorlds = new InheritedWorlds(this)
+    this.inheritedWorlds = new InheritedWorlds(this, opened.wasRetired)
 
     // The strong group and everything built on it.
     const structure = buildStructure(this, parts)

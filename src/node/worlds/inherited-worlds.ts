@@ -9,9 +9,13 @@ import type { NodeCore } from '../node-core.js'
 export class InheritedWorlds {
   private isSettled: boolean
 
-  constructor(private readonly core: NodeCore) {
+  /** A directory that was retired has lost no data, and hosts what its options say. */
+  constructor(
+    private readonly core: NodeCore,
+    wasRetired: boolean,
+  ) {
     const { config, start } = core
-    this.isSettled = !(isLasting(config) && start.hasNeverLoaded)
+    this.isSettled = wasRetired || !(isLasting(config) && start.hasNeverLoaded)
   }
 
   /** Called when the server is ready, and when it learns of a retirement under its name. */
