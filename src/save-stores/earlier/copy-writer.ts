@@ -45,8 +45,8 @@ export class CopyWriter {
     private readonly history: SaveHistory,
     private readonly originals: Originals,
     private readonly retention: Retention,
-    /** Hears of a failure that follows the adding, and so costs no copy. */
     private readonly surelyPassedMs: () => number,
+    /** Hears of a failure that follows the adding, and so costs no copy. */
     private readonly onUntidy: (error: unknown) => void,
   ) {}
 
