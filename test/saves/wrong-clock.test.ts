@@ -99,7 +99,7 @@ t.test('a lone server whose date is set forward day by day keeps the earlier sav
 })
 
 t.test('a lone server whose clock is ahead for a second time keeps the earlier saves', async (t) => {
-  const { copiesOf, jump, passDays, visit } = await network(t, ['lone'])
+  const { copiesOf, jump, passDays, restart, visit } = await network(t, ['lone'])
   jump(0, 46)
   for (let day = 1; day <= 9; day++) {
     await visit(0, 'bob')
@@ -110,6 +110,9 @@ t.test('a lone server whose clock is ahead for a second time keeps the earlier s
   jump(0, 46)
   await visit(0, 'bob')
   t.equal(await copiesOf('ann'), 1)
+  await restart(0)
+  await visit(0, 'bob')
+  t.equal(await copiesOf('ann'), 1, 'also after a restart')
 })
 
 t.test(
@@ -134,6 +137,57 @@ t.test(
     t.equal(await copiesOf('ann'), 0)
   },
 )
+
+t.test('a server that is ahead and cut off for weeks keeps the fresh copies of its peer', async (t) => {
+  const { copiesOf, jump, mesh, passDays, restart, visit } = await network(t, ['right', 'wrong'])
+  await visit(1, 'bob')
+  mesh.cut('right', 'wrong')
+  jump(1, 46)
+  await restart(1)
+  for (let day = 1; day <= 20; day++) {
+    await passDays(1)
+    await visit(0, `guest-${day}`)
+    if (day >= 9) await visit(1, 'bob')
+  }
+  const left = await Promise.all([12, 14, 20].map((day) => copiesOf(`guest-${day}`)))
+  t.same(left, [0, 1, 1])
+})
+
+for (const names of [['lone'], ['first', 'second', 'third']])
+  t.test(`the copies of a clock that is years behind last a week, on ${names.length} servers`, async (t) => {
+    const { copiesOf, jump, passDays, restart, visit } = await network(t, names)
+    const wrong = names.length - 1
+    const playDays = async (days: number) => {
+      for (let day = 1; day <= days; day++) {
+        await passDays(1)
+        await visit(0, 'bob')
+      }
+    }
+    await playDays(10)
+    jump(wrong, -700)
+    await restart(wrong)
+    await visit(wrong, 'ann')
+    jump(wrong, 700)
+    await restart(wrong)
+    await playDays(7)
+    t.equal(await copiesOf('ann'), 1)
+    await playDays(3)
+    t.equal(await copiesOf('ann'), 0)
+  })
+
+t.test('one logout on a clock that is years ahead delays no expiry', async (t) => {
+  const { copiesOf, jump, passDays, restart, visit } = await network(t, ['lone'])
+  jump(0, 700)
+  await visit(0, 'eve')
+  jump(0, -700)
+  await restart(0)
+  await visit(0, 'ann')
+  for (let day = 1; day <= 20; day++) {
+    await passDays(1)
+    await visit(0, 'bob')
+    if (day === 8) t.equal(await copiesOf('ann'), 0)
+  }
+})
 
 t.test('a clock that was once behind does not delay the end of acceptances', async (t) => {
   const { jump, mesh, passDays, restart, servers } = await network(t, ['right', 'wrong'])

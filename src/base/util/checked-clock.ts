@@ -1,24 +1,21 @@
 import type { Clock } from '../ports/environment.js'
 
 /** Clocks that differ by less are merely imprecise, which no age of days notices. */
-const WRONG_FROM_MS = 3_600_000
+export const WRONG_FROM_MS = 3_600_000
 /** How long a time is doubted that nothing confirms. By default, every earlier save from before the doubt has expired by then. */
 const DOUBT_MS = 7 * 86_400_000
 
 /** What a server knows of the clocks of its mesh. */
 export interface OtherClocks {
   meshMs(): number
-  /** Whether another server has told its time since this one started. */
-  hasMetAny(): boolean
   /** What the wall clock of each other member showed at its last start. */
   startTimes(): readonly number[]
 }
 
 /** The present, as far as it is certain enough to delete by it. */
 export interface CheckedTime {
-  /** It is 0 while nothing is certain. */
   readonly surelyPassedMs: number
-  /** For how long this process has seen its wall clock keep that time. */
+  /** For how long this process has seen its wall clock keep that time, and has dated records by it. */
   readonly steadyForMs: number
 }
 
@@ -33,7 +30,7 @@ interface Setting {
  * since two servers agree on the earlier of their times. So each caller takes the reading with which an error does no harm.
  */
 export class CheckedClock {
-  private readonly startedMs: number
+  private firstUsedMs: number | undefined
   private trusted: Setting
   private doubted: Setting | undefined
 
@@ -42,7 +39,6 @@ export class CheckedClock {
     private readonly others: OtherClocks,
   ) {
     this.trusted = this.setting()
-    this.startedMs = this.trusted.sinceMs
   }
 
   /** The present for a record that must not end early. */
@@ -61,17 +57,14 @@ export class CheckedClock {
   checkedTime(): CheckedTime {
     const now = this.setting()
     this.review(now)
-    // The members that are away may have dated their records by a very different clock.
-    const isUnchecked =
-      !this.others.hasMetAny() &&
-      now.sinceMs - this.startedMs < DOUBT_MS &&
-      this.others.startTimes().length > 0
+    // Servers that are out of reach learn of this clock only from the records that it dates.
+    this.firstUsedMs ??= now.sinceMs
     // Start times do not outvote the mesh here, since servers on one machine share a wrong clock.
     const meshMs = this.others.meshMs()
     const steadyMs = now.sinceMs + (this.doubted ? this.trusted : now).leadMs
     return {
-      surelyPassedMs: isUnchecked ? 0 : Math.round(steadyMs - meshMs < WRONG_FROM_MS ? steadyMs : meshMs),
-      steadyForMs: now.sinceMs - this.trusted.sinceMs,
+      surelyPassedMs: Math.round(steadyMs - meshMs < WRONG_FROM_MS ? steadyMs : meshMs),
+      steadyForMs: now.sinceMs - Math.max(this.trusted.sinceMs, this.firstUsedMs),
     }
   }
 

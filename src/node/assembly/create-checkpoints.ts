@@ -89,7 +89,6 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
   const { clock } = environment
   const checkedClock = new CheckedClock(clock, {
     meshMs: () => gossip.time.nowMs(),
-    hasMetAny: () => gossip.time.hasMetAny(),
     startTimes: () => view.otherServers().map((server) => directory.get(server)?.startedMs ?? 0),
   })
   const acceptances = new Acceptances(registry.parts.store, { ...parts, checkedClock }, config.logger)

@@ -10,6 +10,7 @@ import { wrapDamaged } from '../../saves/core/save-envelope.js'
 import { parseSaveMark } from '../../saves/core/save-mark.js'
 import type { SaveMoment } from '../../saves/save-options.js'
 import type { EarlierSave, RawSave } from '../../saves/writing/save-archive.js'
+import { ClockNotes } from './clock-notes.js'
 import { decodeCopy, encodeCopy, type Original } from './copy-format.js'
 import { CopyWriter, type Originals } from './copy-writer.js'
 import { expiredBefore } from './expiry.js'
@@ -90,7 +91,7 @@ export class EarlierSaves {
     const over = new AbortController()
     const warn = (error: unknown) =>
       this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
-    const expire = () => this.expireIfDue(present, retention)
+    const expire = () => this.expireIfDue(Math.floor(timeMs), present, retention)
     void Promise.all(keeping.map((kept) => kept.then(expire, warn))).finally(() => over.abort())
     if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
@@ -175,17 +176,21 @@ export class EarlierSaves {
     return copy.id
   }
 
-  private expireIfDue({ steadyForMs, surelyPassedMs: nowMs }: CheckedTime, retention: Retention): void {
+  /** `timeMs` is the date of the copy that has just been kept. */
+  private expireIfDue(timeMs: number, present: CheckedTime, retention: Retention): void {
+    const { steadyForMs, surelyPassedMs: nowMs } = present
     const { forMs } = retention
-    if (this.isStopping || Math.abs(nowMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
-    this.expiredAtMs = nowMs
+    if (this.isStopping || Math.abs(timeMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
+    this.expiredAtMs = timeMs
     this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, async (signal) => {
+      const timeline = await this.history.timeline(signal)
+      const notes = new ClockNotes(this.history, timeline, signal)
+      await notes.noteIfBehind(timeMs)
       // However wrong a clock is, it measures ages correctly while it runs steadily.
-      const beforeMs =
-        steadyForMs >= forMs
-          ? nowMs - forMs
-          : await expiredBefore(await this.history.timeline(signal), nowMs, retention)
-      if (beforeMs !== undefined) await this.history.expire(beforeMs, signal)
+      const beforeMs = steadyForMs >= forMs ? nowMs - forMs : await expiredBefore(timeline, nowMs, retention)
+      if (beforeMs === undefined) return
+      const othersBeforeMs = (await notes.earliestPresentMs(nowMs, beforeMs)) - forMs
+      await this.history.expire(Math.min(beforeMs, othersBeforeMs), signal)
     }).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
 

@@ -51,11 +51,6 @@ export class MeshTime {
     return this.nowMs() >= LEAST_TIME_MS
   }
 
-  /** Whether any other server has told its time since the start. */
-  hasMetAny(): boolean {
-    return this.hasMetOthers
-  }
-
   onShift(listener: ClockShift): void {
     this.listeners.push(listener)
   }
