@@ -348,9 +348,9 @@ export class MeshView {
     return hosts.flatMap(([server]) => (server === this.self || this.isAlive(server) ? [server] : [])).sort()
   }
 
-  /** Whether another member hosts the world, running or not. */
-  hasOtherHost(world: string): boolean {
-    return this.knownServers(partitionOfWorld(world)).length > 1
+  /** Whether another member hosts the partition, running or not. */
+  hasOtherHost(partition: string): boolean {
+    return this.knownServers(partition).length > 1
   }
 
   /** The start time, by its own clock, of the longest-running live server other than this one. */

@@ -214,7 +214,7 @@ export function createStructure(options: StructureOptions): Structure {
         voters: strong.status()?.raft.configuration.voters.map(serverOfReplica) ?? [],
       }),
     view,
-    isHostedElsewhere: (partition) => view.knownServers(partition).length > 1,
+    isHostedElsewhere: (partition) => view.hasOtherHost(partition),
     isFirstRun: options.isFirstRun,
     onGone: () => {
       view.refresh()

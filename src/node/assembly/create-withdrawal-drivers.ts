@@ -25,7 +25,7 @@ export function createKeepers(parts: NodeParts, drivers: WithdrawalDrivers, pres
     preloadOnTake: parts.config.preloadOnTake,
     withdrawals: (partition) => drivers.of(partition),
     areKnown: () => parts.view.hasOtherKeepers(),
-    hasOtherHosts: ({ name }) => parts.view.knownServers(name).length > 1,
+    hasOtherHosts: ({ name }) => parts.view.hasOtherHost(name),
     isLinked: () => parts.gossip.replicator.peers.size > 0,
     shunsRights: () => parts.disk.health.shunsRights,
     announce: (isHandingOver) => presence.setHandingOver(isHandingOver),

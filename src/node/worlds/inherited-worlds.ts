@@ -1,4 +1,4 @@
-import { worldOfPartition } from '../../durable/commit/partitions.js'
+import { partitionOfWorld, worldOfPartition } from '../../durable/commit/partitions.js'
 import { isLasting } from '../config/config.js'
 import type { NodeCore } from '../node-core.js'
 
@@ -25,7 +25,8 @@ export class InheritedWorlds {
     if (!former) return
     this.isSettled = true
     // A world without another host has gone with the predecessor, and would begin anew here.
-    for (const world of former.filter((each) => !worlds.list().includes(each) && view.hasOtherHost(each)))
+    const kept = former.filter((world) => view.hasOtherHost(partitionOfWorld(world)))
+    for (const world of kept.filter((each) => !worlds.list().includes(each)))
       worlds.add(world, {}).then(
         () => config.logger.info({ world }, 'this server hosts a world of its predecessor'),
         (error: unknown) =>
