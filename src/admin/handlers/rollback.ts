@@ -4,6 +4,7 @@ import { uuidV7 } from '../../base/util/uuid.js'
 import { adminAccess } from '../../node/access/admin.js'
 import type { MeshNode } from '../../node/mesh-node.js'
 import type { PlanReport } from '../../node/rollback/report.js'
+import { RestoreNotices } from '../../node/rollback/restore-notices.js'
 import { type Draft, type RollbackRequest, Rollbacks } from '../../node/rollback/rollbacks.js'
 import type { Handlers, Send } from '../handler.js'
 import type { HandlerInput, Output } from '../route.js'
@@ -63,6 +64,13 @@ export function rollbackHandlers(node: MeshNode): Handlers<Routes> {
       } finally {
         drafts.delete(id)
       }
+    },
+    restore_notice: async ({ backup_ms: backupMs, changes, storage: name, timeout_ms: timeoutMs, world }) => {
+      // The lines of the restore will spell the names as the storage does.
+      const storage = node.storage(name, world === undefined ? {} : { world })
+      const restore = { storage: storage.id, world: storage.world, backupMs, changes }
+      await new RestoreNotices(node).announce(restore, { timeoutMs })
+      return {}
     },
     rollback_run: async ({ draft: id, timeout_ms: timeoutMs }, send, signal) => {
       const draft = drafts.get(id)

@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import { stream } from '../route.js'
+import { call, stream } from '../route.js'
 import {
   flag,
   nullableNumber,
@@ -54,7 +54,7 @@ const planLines = [
   v.object({ type: v.literal('created'), item: v.string(), amount: quantity }),
 ] as const
 
-/** The routes behind `silo-mesh rollback`. */
+/** The routes behind `silo-mesh rollback`, and the one with which `restore-storage` keeps rollbacks from repeating it. */
 export const rollbackRoutes = {
   rollbacks: stream(
     'GET /v1/rollbacks',
@@ -126,6 +126,18 @@ export const rollbackRoutes = {
         unsure_count: v.optional(v.number()),
       }),
     ]),
+  ),
+  restore_notice: call(
+    'POST /v1/rollbacks/restores',
+    'Tell a majority that this server is about to put a storage back to a backup',
+    {
+      storage: v.string(),
+      world: optionalText,
+      backup_ms: v.number(),
+      changes: v.number(),
+      timeout_ms: timeoutMs,
+    },
+    v.object({}),
   ),
   rollback_run: stream(
     'POST /v1/rollbacks/drafts/{draft}/run',

@@ -92,6 +92,8 @@ export async function restoreStorage(
     `This creates and destroys items. Whatever players have taken since ${manifest.made_at} stays with them.\n`,
   )
   await confirm(context, `Put ${plain(storage)} back?`, options.yes)
+  const notice = { ...place, backup_ms: Date.parse(manifest.made_at), changes: differences.length }
+  await client.call('restore_notice', { ...notice, timeout_ms: timeoutMs }, 2 * timeoutMs)
   const by = RESTORE_BY + manifest.made_at
   // Withdrawals can fail, so they come first: a failed run has then created nothing.
   for (const { inBackup, key, now } of differences.filter((each) => each.now > each.inBackup)) {

@@ -23,6 +23,7 @@ import { itemHistoryOf } from './item-history-of.js'
 import { ROLLBACK_REACH_MS } from './plan-index.js'
 import { PlanWork } from './plan-work.js'
 import { readLedgers, readRestores } from './read-ledgers.js'
+import { RestoreNotices } from './restore-notices.js'
 
 export interface RecordedPlan {
   readonly plan: Plan
@@ -55,6 +56,7 @@ export class Drafting {
   /** The recorded plans, newest first. */
   private readonly resumed: PlanWork[] = []
   private readonly core
+  private readonly notices: RestoreNotices
   private hasMore = false
   /** The recorded plans and the new ones. */
   private readonly plans: EarlierPlan[]
@@ -69,6 +71,7 @@ export class Drafting {
     private readonly pieceRows: number,
   ) {
     this.core = rollbackAccess(node)
+    this.notices = new RestoreNotices(node)
     this.plans = recorded.map(({ plan, state }) => ({ ...plan, effect: effectOf(plan, state) }))
   }
 
@@ -80,7 +83,8 @@ export class Drafting {
   /** Adds the rest of a plan or of its undo. Whatever a partial plan has left out of its own range gets a new plan. */
   async resume({ plan, state }: RecordedPlan, isUndone: boolean): Promise<void> {
     const work = new PlanWork(this.node, plan, isUndone)
-    work.allowFor(await readRestores(this.core, plan.madeAtMs, this.limit))
+    const { restores, unread } = await readRestores(this.core, this.notices, plan.madeAtMs, this.limit)
+    work.allowFor(restores, unread)
     this.resumed.unshift(work)
     if (isUndone || !needsSupplement(plan, state)) return
     const { item, sinceMs } = plan.selection
@@ -108,7 +112,7 @@ export class Drafting {
       piece,
       into === undefined ? undefined : givenBack,
     )
-    const { covers, doubts } = await readLedgers(core, asked, planner, this.limit)
+    const { covers, doubts } = await readLedgers(core, this.notices, asked, planner, this.limit)
     this.planners.push(planner)
     this.doubts.push(...doubts)
     this.hasMore = piece.endsBefore !== undefined

@@ -25,8 +25,10 @@ import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import { THRESHOLDS } from '../health/checks.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
+import { lacksLines, type RestoreNotice } from './core/restores.js'
 import { cutLedger, duplicatesOf } from './cut-ledger.js'
 import type { Doubt } from './doubts.js'
+import type { RestoreNotices } from './restore-notices.js'
 
 export interface ReadingParts {
   readonly core: RollbackAccess
@@ -53,17 +55,24 @@ export class LedgerReading {
   constructor(
     private readonly parts: ReadingParts,
     readonly serverId: string,
-    /** Whether a member of that name answers. */
-    private readonly hasLedger: boolean,
+    /** What the member of that name has said of its ledger, if one answers. */
+    private readonly own: ServerLedger['details'],
     private readonly copies: readonly CopyPart[],
     private readonly history: Pick<ServerHistory, 'parts' | 'spans' | 'unsure'>,
   ) {}
 
+  private get hasLedger(): boolean {
+    return this.own !== undefined
+  }
+
   /**
    * `fed` has the lines from the sources that `feed` reads, and is undefined if the server gave none. `unfed` has those of all other
    * copies. A restore stands whatever becomes of its server, and a plan that overlooks it reverses the same operations again.
+   * `unread` has the restores that were announced, and whose lines may be in none of those sources.
    */
-  async restoreLines(): Promise<{ fed: StoredLine[] | undefined; unfed: StoredLine[] }> {
+  async restoreLines(
+    notices: RestoreNotices,
+  ): Promise<{ fed: StoredLine[] | undefined; unfed: StoredLine[]; unread: RestoreNotice[] }> {
     const { sinceMs } = this.parts
     const search = { by: RESTORE_BY, loose: true, sinceMs, limit: MAX_LINES_ASKED }
     const fed: StoredLine[] = []
@@ -76,7 +85,12 @@ export class LedgerReading {
     const unfed: StoredLine[] = []
     // The plan reverses nothing in these copies, so their gaps do not concern it.
     await this.walkCopies(others, search, (entry) => entry.type !== 'gap' && unfed.push(entry))
-    return { fed: isFed ? fed : undefined, unfed }
+    // A restore that has failed halfway lacks lines too, which only the ledger that it wrote to can tell.
+    const readReplicas = new Set(isFed ? this.own?.runs?.map(({ replica }) => replica) : [])
+    const unread = notices
+      .since(this.serverId, sinceMs)
+      .filter((notice) => !readReplicas.has(notice.replica) && lacksLines(notice, [...fed, ...unfed]))
+    return { fed: isFed ? fed : undefined, unfed, unread }
   }
 
   /** Fixes how far the plan reads this history. Returns undefined if the server has no part in the plan. */

@@ -10,8 +10,8 @@ import { ROLLBACK_REACH_MS } from './plan-index.js'
 /** A longer text would be replaced by its hash. */
 const RECORD_LENGTH = 1_500
 /** Begins every record, so that none can equal a text that has a meaning for operation ids. */
-const PREFIX = 'rollback '
-const NAMESPACE = 'silo-mesh:rollbacks'
+export const PREFIX = 'rollback '
+export const NAMESPACE = 'silo-mesh:rollbacks'
 const DAY_MS = 24 * 60 * 60 * 1000
 
 type StoredRow = [storage: string, item: string, change: string, sinceMs: number, paidFirst?: string]
@@ -154,6 +154,6 @@ function begunKey(day: number, number: number): string {
   return `begun/${day}/${number}`
 }
 
-function dayOf(timeMs: number): number {
+export function dayOf(timeMs: number): number {
   return Math.floor(timeMs / DAY_MS)
 }

@@ -21,7 +21,7 @@ import {
   type Step,
   stepsOf,
 } from './core/plan.js'
-import { placeKey, type Restore, Restores } from './core/restores.js'
+import { placeKey, type Restore, type RestoreNotice, Restores } from './core/restores.js'
 import { limitSalvage, limitUndo } from './core/salvage.js'
 import { itemHistoryOf } from './item-history-of.js'
 import { PlanRecords } from './plan-records.js'
@@ -102,7 +102,8 @@ export class PlanWork {
   }
 
   /** Makes the work leave alone whatever these restores have set back since the plan was made. */
-  allowFor(restores: readonly Restore[]): void {
+  allowFor(restores: readonly Restore[], unread: readonly RestoreNotice[]): void {
+    this.restores.addUnread(unread)
     for (const restore of restores)
       this.restores.add({ ...restore, item: this.history.present(restore.item, restore.timeMs) })
   }

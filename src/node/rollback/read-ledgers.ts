@@ -8,10 +8,11 @@ import { askLedger } from '../../history/ask-ledger.js'
 import { surveyLedgers } from '../../history/survey.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
-import { type Restore, restoreOf } from './core/restores.js'
+import { type Restore, type RestoreNotice, restoreOf } from './core/restores.js'
 import { type CopyFacts, forWorld, isExcused, usableCopies } from './core/usable-copies.js'
 import type { Doubt } from './doubts.js'
 import { type Cut, LedgerReading, type ReadingParts, stoppedAnswering } from './ledger-reading.js'
+import type { RestoreNotices } from './restore-notices.js'
 
 /** How many ledgers are read at once. Each answer takes up to 2 MiB. */
 const READ_AT_ONCE = 8
@@ -20,6 +21,7 @@ const NO_COPIES = { parts: [], missing: [], unsure: [], spans: [] }
 /** Feeds the planner the ledgers of all servers. @throws AbortedError, NotRunningError, DiskError */
 export async function readLedgers(
   core: RollbackAccess,
+  notices: RestoreNotices,
   selection: Selection,
   planner: Planner,
   limit: Limit,
@@ -29,7 +31,8 @@ export async function readLedgers(
   const withRestores = new Set<LedgerReading>()
   // A player's restore on one server has reversed the operations of all of them.
   await forEach(readings, limit, async (reading) => {
-    const { fed, unfed } = await reading.restoreLines()
+    const { fed, unfed, unread } = await reading.restoreLines(notices)
+    planner.addUnreadRestores(unread)
     const cut = fed && (await reading.cut(selection))
     if (cut) {
       planner.addRestores(reading.serverId, fed, unfed)
@@ -50,14 +53,21 @@ export async function readLedgers(
   return { covers, doubts: doubts.sort((left, right) => left.serverId.localeCompare(right.serverId)) }
 }
 
-/** The players' restores in all ledgers and copies that can be read. @throws as `readLedgers` */
-export async function readRestores(core: RollbackAccess, sinceMs: number, limit: Limit): Promise<Restore[]> {
+/** The players' restores in all ledgers and copies that can be read, and the notices of the others. @throws as `readLedgers` */
+export async function readRestores(
+  core: RollbackAccess,
+  notices: RestoreNotices,
+  sinceMs: number,
+  limit: Limit,
+): Promise<{ restores: Restore[]; unread: RestoreNotice[] }> {
   const found: LedgerLine[][] = []
+  const unread: RestoreNotice[] = []
   await forEach(await readingsOf(core, { by: RESTORE_BY, sinceMs }, limit), limit, async (reading) => {
-    const { fed = [], unfed } = await reading.restoreLines()
-    found.push(fed, unfed)
+    const lines = await reading.restoreLines(notices)
+    found.push(lines.fed ?? [], lines.unfed)
+    unread.push(...lines.unread)
   })
-  return found.flat().flatMap((line) => restoreOf(line) ?? [])
+  return { restores: found.flat().flatMap((line) => restoreOf(line) ?? []), unread }
 }
 
 /** Asks every member what it holds, and makes a reading for each name that may have lines in the range. */
@@ -93,13 +103,7 @@ async function readingsOf(
       { ...facts, standingOf: (replica) => (replica === excused ? 'final' : facts.standingOf(replica)) },
       range,
     )
-    const reading = new LedgerReading(
-      parts,
-      serverId,
-      answer?.details !== undefined,
-      copies.parts,
-      facts.history,
-    )
+    const reading = new LedgerReading(parts, serverId, answer?.details, copies.parts, facts.history)
     const isAway = answer !== undefined && !answer.details
     if (isAway && !excused)
       reading.doubtAbsence(stop && stop.run === undefined ? { state: 'no-ledger' } : answer)

@@ -3,6 +3,7 @@ import { readLines } from '../../../src/history/read-lines.js'
 import { type MeshLedgerEntry, type MeshNode, memorySaves } from '../../../src/index.js'
 import { coreOf } from '../../../src/node/internals.js'
 import { LedgerReading } from '../../../src/node/rollback/ledger-reading.js'
+import { RestoreNotices } from '../../../src/node/rollback/restore-notices.js'
 import { type RollbackRequest, Rollbacks } from '../../../src/node/rollback/rollbacks.js'
 import { TestMesh } from '../../../src/testing.js'
 import { gameOn, storedItems } from '../../desk/game.js'
@@ -274,3 +275,49 @@ for (const step of ['restoreLines', 'feed'] as const)
       message: /mine stopped answering/,
     })
   })
+
+for (const world of [undefined, 'nether'])
+  t.test(
+    `a rollback in ${world ?? 'no world'} is refused only while a restore's lines are away`,
+    async (t) => {
+      const { desk, mesh, mine, rollBack, startMine } = await network(t, [], [])
+      const bankOf = (node: MeshNode) => node.storage('bank', world === undefined ? {} : { world })
+      bankOf(desk).deposit(DIAMOND, 100)
+      desk.storage('shed').deposit(DIAMOND, 5, ALEX)
+      await mesh.pass(4_000)
+      const backupMs = Math.floor(coreOf(desk).environment.clock.wallMs())
+      await mesh.pass(2_000)
+      await mesh.passUntil(bankOf(desk).take(DIAMOND, 50, STEVE))
+      await mesh.pass(2_000)
+      await mesh.passUntil(
+        new RestoreNotices(mine).announce({ storage: 'bank', world, backupMs, changes: 1 }, LIMIT),
+      )
+      bankOf(mine).deposit(DIAMOND, 50, { by: `restore:${new Date(backupMs).toISOString()}` })
+      await mesh.pass(4_000)
+      mesh.crash('mine')
+      await mesh.pass(8_000)
+
+      // The keepers host no world, so they have only the lines of the shared storages.
+      if (world === undefined) await rollBack(STEVE)
+      else await t.rejects(rollBack(STEVE), { code: 'CONFLICT', message: /mine has put bank in nether back/ })
+      t.equal(bankOf(desk).quantity(DIAMOND), 100n)
+      await rollBack(ALEX)
+      t.equal(desk.storage('shed').quantity(DIAMOND), 0n, 'other storages can be rolled back')
+      await startMine()
+      await mesh.pass(10_000)
+      await rollBack(STEVE)
+      t.equal(bankOf(desk).quantity(DIAMOND), 100n)
+    },
+  )
+
+t.test('a restore that was announced and has failed holds up no rollback', async (t) => {
+  const { desk, mesh, mine, rollBack } = await network(t, [], [])
+  desk.storage('bank').deposit(DIAMOND, 100)
+  const backupMs = Math.floor(coreOf(desk).environment.clock.wallMs())
+  await mesh.pass(2_000)
+  await mesh.passUntil(desk.storage('bank').take(DIAMOND, 50, STEVE))
+  await mesh.pass(2_000)
+  const notice = { storage: 'bank', world: undefined, backupMs, changes: 1 }
+  await mesh.passUntil(new RestoreNotices(mine).announce(notice, LIMIT))
+  t.strictSame(await rollBack(STEVE), [100n, 0n, 0n])
+})

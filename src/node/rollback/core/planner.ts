@@ -7,7 +7,7 @@ import { isWithin, type Positions, type RunRanges, UNNAMED_RUN } from '../../../
 import { finderOf, type UnsureMoves } from '../../../durable/ledger/core/unsure.js'
 import { passes, playerOf, ROLLBACK_BY, type StoredLine } from '../../../durable/ledger/entry.js'
 import { addRow, isInPiece, Piece, type Row } from './piece.js'
-import { placeKey, type Restore, Restores, restoreOf } from './restores.js'
+import { placeKey, type Restore, type RestoreNotice, Restores, restoreOf } from './restores.js'
 import { Trades } from './trades.js'
 
 export { ROLLBACK_BY }
@@ -134,6 +134,11 @@ export class Planner {
       // A player's restore that is rolled back brings back the operations which it had reversed.
       if (restore && !earlier.ownerOf(line, written)) this.restores.add(restore)
     }
+  }
+
+  /** See `Restores.addUnread`. The intake of a ledger then throws for an operation that such a restore may have reversed. */
+  addUnreadRestores(notices: readonly RestoreNotice[]): void {
+    this.restores.addUnread(notices)
   }
 
   /**

@@ -1,3 +1,5 @@
+import { ConflictError } from '../../../base/model/errors.js'
+import type { ReplicaId } from '../../../base/model/identity.js'
 import { isoDateMs } from '../../../base/util/time-text.js'
 import { type LedgerLine, RESTORE_BY } from '../../../durable/ledger/entry.js'
 
@@ -10,6 +12,24 @@ export interface Restore {
   readonly timeMs: number
 }
 
+/** What a server tells the mesh before it runs `restore-storage`. `timeMs` is the time at which it begins. */
+export interface RestoreNotice extends Omit<Restore, 'item'> {
+  readonly serverId: string
+  readonly replica: ReplicaId
+  /** How many items it is about to change. */
+  readonly changes: number
+}
+
+/** Whether some of an announced restore's changes are not among the lines that were read. */
+export function lacksLines(notice: RestoreNotice, lines: readonly LedgerLine[]): boolean {
+  const items = lines
+    .flatMap((line) => restoreOf(line) ?? [])
+    .filter(({ backupMs, timeMs }) => backupMs === notice.backupMs && timeMs >= notice.timeMs)
+    .filter((restore) => storageKey(restore) === storageKey(notice))
+    .map(({ item }) => item)
+  return new Set(items).size < notice.changes
+}
+
 /** Returns the player's restore that a line records, if it records one. */
 export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerLine): Restore | undefined {
   if (outcome !== 'durable' || !by?.startsWith(RESTORE_BY)) return undefined
@@ -20,6 +40,7 @@ export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerL
 /** Finds the restores that have already reversed an operation. */
 export class Restores {
   private readonly byPlace = new Map<string, Restore[]>()
+  private readonly unread: RestoreNotice[] = []
 
   /** The player's restore and the operations name their items by the same keys. */
   add(restore: Restore): void {
@@ -27,13 +48,37 @@ export class Restores {
     this.byPlace.set(key, [...(this.byPlace.get(key) ?? []), restore])
   }
 
-  /** Returns a player's restore that has reversed everything that happened at this place between the two times. */
-  covering(place: Place, firstMs: number, lastMs = firstMs): Restore | undefined {
-    if (this.byPlace.size === 0) return undefined
-    return this.byPlace
-      .get(placeKey(place))
-      ?.find(({ backupMs, timeMs }) => backupMs <= firstMs && lastMs < timeMs)
+  /** Takes restores whose lines are out of reach, and which may therefore have changed any item of their storages. */
+  addUnread(notices: readonly RestoreNotice[]): void {
+    this.unread.push(...notices)
   }
+
+  /**
+   * Returns a player's restore that has reversed everything that happened at this place between the two times.
+   * @throws ConflictError if only a restore whose lines are out of reach may have done so
+   */
+  covering(place: Place, firstMs: number, lastMs = firstMs): Restore | undefined {
+    if (this.byPlace.size === 0 && this.unread.length === 0) return undefined
+    const covers = ({ backupMs, timeMs }: Pick<Restore, 'backupMs' | 'timeMs'>) =>
+      backupMs <= firstMs && lastMs < timeMs
+    const restore = this.byPlace.get(placeKey(place))?.find(covers)
+    if (restore) return restore
+    const unread = this.unread.find((notice) => covers(notice) && storageKey(notice) === storageKey(place))
+    if (unread) throw mayRepeat(unread)
+    return undefined
+  }
+}
+
+function mayRepeat({ backupMs, serverId, storage, timeMs, world }: RestoreNotice): ConflictError {
+  const [backup, time] = [backupMs, timeMs].map((ms) => new Date(ms).toISOString())
+  const place = world === undefined ? storage : `${storage} in ${world}`
+  return new ConflictError(
+    `${serverId} has put ${place} back to a backup, which may have reversed some of these operations, and no running server has all lines of that restore. Start ${serverId} or the keepers that are away, or select other storages, or times before ${backup} or after ${time}`,
+  )
+}
+
+function storageKey({ storage, world = '' }: Omit<Place, 'item'>): string {
+  return `${world}\n${storage}`
 }
 
 type Place = Pick<Restore, 'storage' | 'world' | 'item'>
