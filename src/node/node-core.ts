@@ -224,7 +224,7 @@ export class NodeCore implements DeskHost, StorageHost {
       stayOut: () => this.links.stayOut(),
       onAdmitted: () => config.logger.info({}, 'the mesh no longer refuses the name of this server'),
       onRefused: (refuser) =>
-        reportUnsentItems(config.serverId, refuser, this.partitions(), alertOf(config.logger, environment)),
+        reportUnsentItems(refuser, this.partitions(), alertOf(config.logger, environment)),
     })
     this.directory = new MemberDirectory(shared, config.logger)
     this.start = kindOfStart(

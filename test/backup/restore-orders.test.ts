@@ -153,7 +153,9 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
         const recovered = await recover()
         servers.set(chosen, recovered)
         if (lost.length > 0)
-          await until(async () => (await recovered.run(['members', 'retire', ...lost])).exitCode, { is: 0 })
+          await until(async () => (await recovered.run(['members', 'retire', ...lost, '--yes'])).exitCode, {
+            is: 0,
+          })
       }
       await reclaim([...servers.values()])
       const logOf = way === 'together' ? oldestFirst.at(-1)! : chosen

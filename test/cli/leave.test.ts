@@ -131,6 +131,29 @@ t.test('a retirement needs --yes only where unsaved moves would not be corrected
   t.match(await a.run(['members', 'retire', 'c', '--yes']), { exitCode: 0 })
 })
 
+t.test('a retirement needs consent while a second disk may be missing', async (t) => {
+  const member = { role: 'member' } as const
+  const nodes = await new LoopbackMesh(t).linked({ a: { found: true, raft: RAFT }, b: member, c: member })
+  const a = await serve(nodes.a)
+  const { links, view } = coreOf(nodes.a)
+  const listed = nodes.a.members.list()
+  const lose = (names: string, status: 'dead' | 'unknown') => {
+    nodes.a.members.list = () =>
+      listed.map((each) => (names.includes(each.serverId) ? { ...each, status } : each))
+    view.isHeard = (server) => !names.includes(server)
+  }
+  links.processes.isDown = async () => true
+  lose('bc', 'dead')
+  t.match(await a.run(['members', 'retire', 'b']), { exitCode: 77, stderr: /disks of b.* c may be missing/ })
+  lose('b', 'unknown')
+  t.match(await a.run(['members', 'retire', 'b']), {
+    exitCode: 77,
+    stderr: /^[^\n]*nothing shows.*\n.*--yes/,
+  })
+  lose('b', 'dead')
+  t.match(await a.run(['members', 'retire', 'b']), { exitCode: 0 })
+})
+
 t.test('a server whose port refuses connections has ended, so its retirement needs no consent', async (t) => {
   const nodes = await new LoopbackMesh(t).linked({ a: { found: true, raft: RAFT }, b: { role: 'member' } })
   const a = await serve(nodes.a)

@@ -28,9 +28,11 @@ export function reportHandlers(
       return toWire({ ...status, uptimeMs: Math.round(uptimeMs) })
     },
     members: async (_, send, signal) => {
-      const { mayPlayOn } = adminAccess(node)
+      const { mayPlayOn, missingDisks } = adminAccess(node)
+      const missing = new Set(missingDisks())
       const described = node.members.list().map(async (member) => ({
         ...toWire(member),
+        ...(missing.has(member.serverId) && { may_lack_disk: true }),
         ...(member.status === 'dead' && {
           may_play_on: await mayPlayOn(member.serverId, member.silentMs ?? 0),
         }),

@@ -126,6 +126,8 @@ const member = v.object({
   loading: v.optional(v.boolean()),
   /** Of a dead server: false if its process is known to have ended, or if it is disposable. */
   may_play_on: v.optional(v.boolean()),
+  /** Of a lasting server: true if it is away without a standing report, has returned empty, or has just been retired. */
+  may_lack_disk: v.optional(v.boolean()),
   self: v.boolean(),
   linked: v.boolean(),
   address: v.string(),

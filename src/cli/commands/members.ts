@@ -16,12 +16,16 @@ const TONES: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'doubtfu
 const RECLAIMING = `Two processes have run under the name of this server, as after a copy of its data directory. What the other one
 wrote stays out of reach, because it may still run. Use this only when it is gone for good.`
 
+const RELEASING = `The server may then join again under that name, with a new key. Start it first, and run this on a server that refuses
+it. If it has lost its data directory too, use \`silo-mesh members retire\`. This command serves that case only where the
+mesh has no Raft majority without the lost server.`
+
 const RETIRING = `The other servers reclaim what they know of them, with all rights and open withdrawals. Before that each server of
 the mesh has to report what it has of them. \`silo-mesh status\` names who is missing: wait for it, or retire it as well. A
 retired server that comes back has to be started again. It then begins as a new one. Make sure that it has ended, since
 one that is only cut off goes on spending its items. The mesh loses a world's items
 with its last host, which keeps them in a file if it returns. If a backend still has them, add that world to another server first. That reports a missing majority, so check there
-that the items have arrived. The command needs --yes, or an answer in a terminal, if the server may still run, if a world would lose its last lasting host, or if
+that the items have arrived. The command needs --yes, or an answer in a terminal, if the server may still run, if a second disk may be missing, if a world would lose its last lasting host, or if
 a server of 0.10.0 keeps unsaved moves from being corrected.
 
 A clean stop, or a port that refuses connections, shows that the server has ended, and a disposable one needs no
@@ -54,10 +58,10 @@ export function addMembers(
   addClientOptions(command).action((options: CommonOptions) => members(context, options))
   const releasing = program
     .command('release')
-    .argument('<server>', 'a server that is gone and has lost its disk')
+    .argument('<server>', 'a server that has lost its key')
     .description('Release the name of a server that lost its key')
   addClientOptions(releasing)
-    .addHelpText('after', '\nThe server may then join again under that name, with a new key.')
+    .addHelpText('after', `\n${RELEASING}`)
     .action((server: string, options: CommonOptions) => release(context, server, options))
   // Options after a subcommand's name belong to that subcommand.
   const retiring = command

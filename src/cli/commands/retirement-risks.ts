@@ -37,6 +37,7 @@ export async function risksOfRetiring(
     await riskToWorlds(context, asked, servers),
     riskOfRunning(going),
     riskOfSilent(going),
+    riskOfSecondDisk(going, listed),
     riskToOlderSaves(going),
     riskOfOlderLoaders(going, staying),
   ]
@@ -58,11 +59,26 @@ function riskOfRunning(going: readonly Member[]): string | undefined {
   return `a running server loses the writes that it has yet to pass on, although its players' saves may have them, so items may be doubled or lost on ${namesOf(running)}. Stop it first if you can.`
 }
 
-/** A server that is frozen or cut off looks just like a dead one. */
+/** A server that is frozen or cut off looks just like a dead one, or like one that has not been heard since the asked server started. */
+function mayPlayOn({
+  may_lack_disk: isUnaccounted = false,
+  may_play_on: mayRun = true,
+  status,
+}: Member): boolean {
+  return status === 'dead' ? mayRun : status === 'unknown' && isUnaccounted
+}
+
 function riskOfSilent(going: readonly Member[]): string | undefined {
-  const silent = going.filter(({ may_play_on: mayPlayOn = true, status }) => status === 'dead' && mayPlayOn)
+  const silent = going.filter(mayPlayOn)
   if (silent.length === 0) return undefined
   return `nothing shows that the process of ${namesOf(silent)} has ended. A server that is only frozen or cut off goes on handing out the items that its heirs get, which doubles them. Make sure that it no longer runs.`
+}
+
+/** A server that has stopped cleanly has passed its writes on. */
+function riskOfSecondDisk(going: readonly Member[], all: readonly Member[]): string | undefined {
+  const missing = all.filter((member) => member.may_lack_disk && !isStopped(member))
+  if (missing.length < 2 || !missing.some((member) => going.includes(member))) return undefined
+  return `the disks of ${namesOf(missing)} may be missing together. If only they knew that some items were handed out, those can be taken again. First start each of these servers that still has its data directory.`
 }
 
 /** Even a clean stop may have been without some last saves, which only that server knows. */

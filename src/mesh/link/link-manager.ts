@@ -137,6 +137,7 @@ export class LinkManager {
       refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       onSuccessor: ({ features, serverId }, key) => this.successors.seen(serverId, features, key),
+      onLostKey: (serverId) => this.successors.seenWithoutKey(serverId),
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) =>
         options.unnamed?.refusal(hello, channel.remotePublicKey) ??

@@ -1,4 +1,4 @@
-/** What the hellos of lasting servers say about where they run, and the empty servers that ask for a member's name. */
+/** What the hellos of lasting servers say about where they run, and the servers that ask for a member's name with another key. */
 
 import type { Clock } from '../../base/ports/environment.js'
 import { sameBytes } from '../../base/util/same-bytes.js'
@@ -30,7 +30,9 @@ export function whereaboutsIn(features: Iterable<string>): Whereabouts {
 export class Successors {
   /** There is at most one entry for each member, and it lapses after `SIGHTING_LASTS_MS`. */
   private readonly sightings = new Map<string, Successor>()
-  /** Called at each sighting. */
+  /** When a server with a copy of its mesh last asked for each name. There is at most one entry for each member. */
+  private readonly withoutKeyAtMs = new Map<string, number>()
+  /** Called at each sighting of an empty server. */
   onSeen: () => void = () => undefined
 
   constructor(private readonly clock: Clock) {}
@@ -41,12 +43,24 @@ export class Successors {
     const firstSeenMs = before && sameBytes(before.publicKey, publicKey) ? before.firstSeenMs : lastSeenMs
     const wasRetired = features.includes(WAS_RETIRED_FEATURE)
     this.sightings.set(server, { ...whereaboutsIn(features), publicKey, wasRetired, firstSeenMs, lastSeenMs })
+    this.withoutKeyAtMs.delete(server)
     this.onSeen()
+  }
+
+  seenWithoutKey(server: string): void {
+    this.withoutKeyAtMs.set(server, this.clock.monotonicMs())
+  }
+
+  /** Whether the latest server to ask for the name still has its data directory, and is still asking. */
+  hasLostOnlyKey(server: string): boolean {
+    const atMs = this.withoutKeyAtMs.get(server)
+    return atMs !== undefined && this.clock.monotonicMs() - atMs <= SIGHTING_LASTS_MS
   }
 
   /** A server of that name has been admitted. */
   linked(server: string): void {
     this.sightings.delete(server)
+    this.withoutKeyAtMs.delete(server)
   }
 
   waiting(): ReadonlyMap<string, Successor> {

@@ -55,6 +55,19 @@ export class Replacements {
     return new Map(this.succeeded().map((server) => [server, this.obstacleTo(server) ?? underWay]))
   }
 
+  /**
+   * The servers whose disks may be gone, which any that has crashed may turn out to be. Two disks that are lost together may have had the
+   * only copies of a loan.
+   */
+  missingDisks(): string[] {
+    const { retirements, view } = this.options
+    const unaccounted = view
+      .otherServers()
+      .filter((server) => view.isLasting(server) && !view.isHeard(server) && !view.standingReportOf(server))
+    const fenced = retirements.status().flatMap(({ phase, serverId }) => (phase === 'fenced' ? serverId : []))
+    return [...new Set([...this.succeeded(), ...unaccounted, ...fenced])]
+  }
+
   private succeeded(): string[] {
     const { directory, successors, view } = this.options
     return [...successors.waiting().keys()].filter(
@@ -112,20 +125,10 @@ export class Replacements {
       successor,
       isHeard: view.isHeard(server),
       end: processes.witnessedEnd(server, record.publicKey, silentMs(server) ?? 0),
-      otherMissing: this.missingBesides(server),
+      otherMissing: this.missingDisks().filter((other) => other !== server),
       leastSteadyMs,
       foreignWorlds: record.worlds.filter((world) => !keepsWorld(world)),
       olderMembers: view.membersBefore(FIRST_REPLACING_RELEASE),
     }
-  }
-
-  /** Two disks that are lost together may have had the only copies of a loan. A server that has crashed may turn out to be the second. */
-  private missingBesides(lost: string): string[] {
-    const { retirements, view } = this.options
-    const unaccounted = view
-      .otherServers()
-      .filter((server) => view.isLasting(server) && !view.isHeard(server) && !view.standingReportOf(server))
-    const fenced = retirements.status().flatMap(({ phase, serverId }) => (phase === 'fenced' ? serverId : []))
-    return [...new Set([...this.succeeded(), ...unaccounted, ...fenced])].filter((server) => server !== lost)
   }
 }

@@ -34,6 +34,8 @@ export interface AdminAccess
   hasDeparted(server: string): boolean
   /** Whether a silent server may still be spending its rights, or saving moves that no other server has. */
   mayPlayOn(server: string, silentMs: number): Promise<boolean>
+  /** The lasting servers among `Replacements.missingDisks`. */
+  missingDisks(): string[]
   /** Whether the server can keep a world: it has a disk, and is neither disposable nor an observer. */
   isLastingHost(server: string): boolean
   hasLiveHost(world: string): boolean
@@ -104,6 +106,7 @@ export function adminAccess(node: MeshNode): AdminAccess {
     // A disposable server stores no move that a lasting one lacks.
     mayPlayOn: async (server, silentMs) =>
       !core.view.isDisposable(server) && !(await core.links.processes.isDown(server, silentMs)),
+    missingDisks: () => core.replacements.missingDisks().filter((server) => core.view.isLasting(server)),
     hasLiveHost: (world) => core.view.hostsOf(world).length > 0,
     isRejoining: () => core.saves.isRejoining,
     dismissLosses: () => core.losses.dismiss(),

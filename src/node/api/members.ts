@@ -1,5 +1,5 @@
 import { checkServerId } from '../../base/model/checks.js'
-import { InvalidArgumentError, TrustChangeRefusedError } from '../../base/model/errors.js'
+import { ConflictError, InvalidArgumentError, TrustChangeRefusedError } from '../../base/model/errors.js'
 import { serverOfReplica } from '../../base/model/identity.js'
 import { requireKnownOptions } from '../../base/model/options.js'
 import type { StrongOptions } from '../../consensus/group/strong-keys.js'
@@ -85,11 +85,14 @@ export class Members {
   }
 
   /**
-   * Releases the name of a server that lost its disk, and with it the key that owned the name. The server may then come
-   * back with a new key. @throws NotFoundError; ConflictError while that server is alive
+   * Releases the name of a server that has lost its key, so that it may come back with a new one. Call it while that server
+   * runs on its data directory, and is refused here. One that has lost the directory too must be retired instead, unless the
+   * mesh has no Raft majority without it.
+   * @throws NotFoundError; ConflictError while that server is alive, or if it must be retired
    */
   releaseName(serverId: string): Receipt {
     const key = this.#core.view.keysToRelease(checkServerId(serverId))
+    requireNoRetirement(this.#core, serverId)
     return this.#core.state.set(releasedNameKey(serverId), key, undefined)
   }
 }
@@ -100,11 +103,30 @@ function checkNames(servers: readonly string[]): string[] {
   return [...new Set(servers.map(checkServerId))]
 }
 
-/** @throws TrustChangeRefusedError */
-function requireMajority({ strong, view }: NodeCore, names: readonly string[]): void {
-  const voters = strong.status()?.raft.configuration.voters ?? []
+/**
+ * An empty server under a released name claims its predecessor's rights, which an heir may get too. An operator therefore has that
+ * way only where nobody can retire the predecessor. @throws ConflictError
+ */
+function requireNoRetirement(core: NodeCore, name: string): void {
+  const { freshness, links, strong, view } = core
+  if (!view.hasDisk(name) || links.successors.hasLostOnlyKey(name)) return
+  // A server that knows no voter may still reach the strong keys, in a backend or through a hub.
+  const canRetire = strong.voters.length > 0 ? hasMajorityWithout(core, [name]) : freshness.isCurrent
+  if (canRetire)
+    throw new ConflictError(
+      `nothing shows that ${name} still has its data directory, so its name stays bound. If the directory is lost, make sure that its process has ended, and run \`silo-mesh members retire ${name}\`. If only its key is lost, start it, and repeat this on a server that refuses it`,
+    )
+}
+
+function hasMajorityWithout({ strong: { voters }, view }: NodeCore, names: readonly string[]): boolean {
   const removed = voters.filter((voter) => names.includes(serverOfReplica(voter)) || view.isFormer(voter))
-  if (voters.length > 0 && !keepsMajority(voters, removed))
+  return keepsMajority(voters, removed)
+}
+
+/** @throws TrustChangeRefusedError */
+function requireMajority(core: NodeCore, names: readonly string[]): void {
+  const { voters } = core.strong
+  if (voters.length > 0 && !hasMajorityWithout(core, names))
     throw new TrustChangeRefusedError(
       `the voters are ${voters.map(serverOfReplica).join(', ')}, and no majority of them would remain. Name fewer at once, or add servers first`,
     )

@@ -2,6 +2,7 @@ import { refusedNameRemedy } from '../../base/model/remedies.js'
 import { isHolderRunning } from '../../mesh/link/namesakes.js'
 import { SILENCE } from '../../mesh/link/open-link.js'
 import type { LastingReason, LastingRefusal } from '../../mesh/link/refusal-log.js'
+import { keepsMajority } from '../../mesh/trust/core/rules.js'
 import type { HealthFacts, PeerFacts } from './health-facts.js'
 
 /** A restart or an update is shorter. */
@@ -72,13 +73,17 @@ function remedyOfNameInUse({ by, member, serverId }: KnownRefusal, facts: Health
   const obstacle = replacements?.get(name)
   if (obstacle === undefined)
     return `${stop} If the server has lost its key, run \`silo-mesh release ${name}\`.`
-  const command = isOnlyVoter(facts, name) ? 'release' : 'members retire'
-  return `${name} has returned with an empty data directory, and has not replaced its former self because ${obstacle}. Start it with its former directory if that still exists. Otherwise make sure that the former process has ended, and run \`silo-mesh ${command} ${name}\`.`
+  return `${name} has returned with an empty data directory, and has not replaced its former self because ${obstacle}. Start it with its former directory if that still exists. Otherwise make sure that the former process has ended, and ${howToReplace(facts, name)}.`
 }
 
-/** Nobody can retire such a server. */
-function isOnlyVoter({ raft }: HealthFacts, server: string): boolean {
-  return raft?.peers.every(({ serverId, voter }) => !voter || serverId === server) === true
+/** A retirement needs a majority, in which no server that has returned empty counts. */
+function howToReplace({ raft, replacements }: HealthFacts, name: string): string {
+  const retire = `run \`silo-mesh members retire ${name}\``
+  if (!raft) return retire
+  const voters = raft.peers.flatMap(({ serverId, voter }) => (voter ? serverId : []))
+  if (raft.groupId === '') return `run \`silo-mesh release ${name}\``
+  if (voters.length === 0 || keepsMajority(voters, [...(replacements?.keys() ?? [])])) return retire
+  return `recover the Raft group, which has lost its majority: stop one server that still has it, run \`silo-mesh raft recover --accept-data-loss\` on that, and start it again. Then ${retire}`
 }
 
 export function describeRefusal(

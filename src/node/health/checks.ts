@@ -59,7 +59,7 @@ const names = (servers: readonly { serverId: string }[]) => servers.map(({ serve
 const bringBack = (facts: HealthFacts, server: PeerFacts) =>
   explainAbsence(facts, server) ??
   (server.isDisposable ? comingRetirement(server.serverId) : undefined) ??
-  `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
+  `Start ${server.serverId}${server.status === 'left' ? '' : ' or repair the network'}. If it is gone for good, make sure that its process has ended, and run \`silo-mesh members retire ${server.serverId}\`${lostMajorities(facts).voters ? ' once there is a majority again' : ''}.`
 
 /** The remedies for the absent servers for whose reports a reclaim of rights waits. */
 function howToGetReports(facts: HealthFacts, absent: readonly PeerFacts[]): string[] {

@@ -12,7 +12,6 @@ const MOST_NAMED = 20
  * of the refuser, this server has never met that mesh, and none of its items can have reached it.
  */
 export function reportUnsentItems(
-  serverId: string,
   refuser: string,
   partitions: Iterable<Partition>,
   alert: Alert,
@@ -34,6 +33,6 @@ export function reportUnsentItems(
   const more = kinds > named.length ? `, and ${kinds - named.length} more kinds` : ''
   alert(
     { kinds },
-    `before the mesh refused its name, this server had taken ${named.join(', ')}${more}. These items exist only here, and reach the mesh after \`silo-mesh release ${serverId}\` on another server; keep this server and its directory until then`,
+    `before the mesh refused its name, this server had taken ${named.join(', ')}${more}. These items exist only here, and reach the mesh once it admits this server, for which \`silo-mesh doctor\` on another server names the command; keep this server and its directory until then`,
   )
 }

@@ -28,6 +28,7 @@ function admission(options: Partial<AdmissionOptions>): Admission {
     refusedBy: () => undefined,
     hasDisk: () => true,
     onSuccessor: () => undefined,
+    onLostKey: () => undefined,
     isRetired: () => false,
     refusalByLineage: () => undefined,
     isTrusted: () => true,

@@ -133,18 +133,17 @@ for (const way of ['links', 'a backend'] as const) {
     t.equal(await standing(again, 'ready'), 'ready')
   })
 
-  for (const remedy of ['retire', 'release'] as const)
-    t.test(`over ${way}, an early replacement gets in after ${remedy}`, async (t) => {
-      const { hub, mesh, standing, start, takeAll } = await network(t, way)
-      mesh.crash('zone')
-      const second = await start('second')
-      await standing(second, 'refused')
-      await mesh.pass(30_000)
-      if (remedy === 'retire') await mesh.passUntil(hub.members.retire(['zone']))
-      else hub.members.releaseName('zone')
-      await standing(second, 'ready')
-      t.equal(await until(() => takeAll(second), { mesh, stepMs: 5_000 }), 64n)
-    })
+  t.test(`over ${way}, an early replacement gets in after a retirement, and by no release`, async (t) => {
+    const { hub, mesh, standing, start, takeAll } = await network(t, way)
+    mesh.crash('zone')
+    const second = await start('second')
+    await standing(second, 'refused')
+    await mesh.pass(30_000)
+    t.throws(() => hub.members.releaseName('zone'), { code: 'CONFLICT', message: /members retire zone/ })
+    await mesh.passUntil(hub.members.retire(['zone']))
+    await standing(second, 'ready')
+    t.equal(await until(() => takeAll(second), { mesh, stepMs: 5_000 }), 64n)
+  })
 }
 
 t.test('over a backend, a memory-only server that restarts and stops at once keeps its writes', async (t) => {

@@ -188,13 +188,78 @@ t.test('a restored directory needs no answer, however often it starts without it
   t.strictSame([nodes.c!.status().standing, disk.image().has('/data/restored')], ['ready', false])
 })
 
-t.test('nobody can retire the only voter, so doctor advises to release its name', async (t) => {
-  const { mesh, nodes, startEmpty } = await servers(t, 'ab')
+t.test('the only voter is retired after a recovery of the group, as doctor advises', async (t) => {
+  const { mesh, nodes, start, startEmpty, take, untilReplaced } = await servers(t, 'ab')
   mesh.crash('a')
   await startEmpty('a')
   await mesh.pass(20_000)
-  t.match(findingsOf(nodes.b!, 'links')[0]!.remedy, '`silo-mesh release a`')
+  t.match(findingsOf(nodes.b!, 'links')[0]!.remedy, /`silo-mesh raft recover.*`silo-mesh members retire a`/)
+  await mesh.passUntil(nodes.b!.stop())
+  const recovered = await start('b', { recoverRaft: 'accept-data-loss' })
+  await mesh.pass(15_000)
+  t.throws(() => recovered.members.releaseName('a'), { code: 'CONFLICT' })
+  await mesh.passUntil(recovered.members.retire(['a']))
+  await untilReplaced('a')
+  t.equal(await take('a'), 32)
 })
+
+for (const found of [true, false])
+  t.test(`without a ${found ? 'majority' : 'group'}, a released name brings the items back`, async (t) => {
+    const { mesh, nodes, startEmpty, take, untilReplaced } = await servers(t, 'ab', found ? {} : { found })
+    mesh.crash('a')
+    await startEmpty('a')
+    await mesh.pass(10_000)
+    if (!found) t.match(findingsOf(nodes.b!, 'links')[0]!.remedy, '`silo-mesh release a`')
+    nodes.b!.members.releaseName('a')
+    await untilReplaced('a')
+    t.equal(await take('b'), 32)
+  })
+
+t.test(
+  'where a retirement is possible, only a server that still has its directory is released',
+  async (t) => {
+    const { adviceOn, mesh, nodes, start, take, untilReplaced } = await servers(t)
+    const { replica } = nodes.c!.status()
+    mesh.crash('c')
+    await mesh.pass(10_000)
+    t.throws(() => nodes.a!.members.releaseName('c'), { code: 'CONFLICT', message: /members retire c/ })
+    const disk = mesh.diskOf('c')
+    disk.restore(new Map([...disk.image()].filter(([path]) => !path.endsWith('server.key'))))
+    await start('c')
+    t.match(await adviceOn('c'), '`silo-mesh release c`')
+    nodes.a!.members.releaseName('c')
+    await untilReplaced('c')
+    t.strictSame([nodes.c!.status().replica, await take('a')], [replica, 48])
+  },
+)
+
+t.test('a replacement that is still loading keeps its name from being retired', async (t) => {
+  const { mesh, nodes, start } = await servers(t)
+  mesh.crash('c')
+  await mesh.pass(10_000)
+  const disk = mesh.diskOf('c')
+  disk.restore(new Map([...disk.image()].filter(([path]) => path.endsWith('.key'))))
+  const replacement = await start('c')
+  await until(() => coreOf(nodes.a!).view.isHeard('c'), { mesh, stepMs: 1 })
+  t.equal(replacement.status().standing, 'loading')
+  await t.rejects(nodes.a!.members.retire(['c']), { message: /still running/ })
+})
+
+for (const onlyProcess of [false, true])
+  t.test(`a server that plays on is not retired for a namesake, onlyProcess: ${onlyProcess}`, async (t) => {
+    const { mesh, nodes, take } = await servers(t)
+    await mesh.passUntil(nodes.c!.storage('vault').preload())
+    for (const other of 'ab') mesh.cut('c', other)
+    // The namesake claims the machine of the original, and keeps asking for as long as that one is cut off.
+    const features = [...coreOf(nodes.a!).links.links.get('c')!.remote.features]
+    if (onlyProcess) features.push('only-process')
+    for (let looks = 0; looks < 18; looks++) {
+      await mesh.pass(5_000)
+      for (const name of 'ab') coreOf(nodes[name]!).links.successors.seen('c', features, new Uint8Array(32))
+    }
+    t.match(coreOf(nodes.a!).replacements.obstacles().get('c'), 'did not hear the former process')
+    t.equal((await take('c')) + (await take('a')), 48)
+  })
 
 for (const keepsKey of [false, true])
   t.test(`a replacement ${keepsKey ? 'with' : 'without'} the key hosts the added worlds`, async (t) => {

@@ -41,7 +41,7 @@ t.test('a server is alone, loading, ready, and in the end has left', async (t) =
   t.same([...seen, farm.status().standing], ['alone', 'loading', 'ready', 'left'])
 })
 
-t.test('a refused server takes no logins and no moves, and recovers once its name is released', async (t) => {
+t.test('a refused server takes no logins and no moves, and recovers once its name is free', async (t) => {
   await using world = await withLostDirectory()
   const { lobby, login, mesh, mine } = world
   await t.rejects(login(mine, 'steve'), { code: 'NOT_RUNNING', message: /until it has met its mesh/ })
@@ -52,7 +52,7 @@ t.test('a refused server takes no logins and no moves, and recovers once its nam
   t.equal(world.warnings.filter((text) => /had taken 10 \S*diamond in vault/.test(text)).length, 1)
   await t.rejects(login(mine, 'alex'), REFUSED)
 
-  lobby.members.releaseName('mine')
+  await mesh.passUntil(lobby.members.retire(['mine']))
   await until(() => mine.status().standing === 'ready', { mesh })
   await mesh.pass(20_000)
   t.same([(await login(mine, 'steve')).diamonds(), inVault(lobby)], [64, 10])
@@ -136,7 +136,7 @@ t.test('a new server does not carry a refused one into the mesh', async (t) => {
   const standings = () => [mine, farm].map((node) => node.status().standing)
   await mesh.pass(60_000)
   t.strictSame(standings(), ['refused', 'ready'])
-  lobby.members.releaseName('mine')
+  await mesh.passUntil(lobby.members.retire(['mine']))
   await mesh.pass(60_000)
   t.strictSame(standings(), ['ready', 'ready'])
 })

@@ -190,9 +190,10 @@ t.test('a receiver that has lost its disk goes on with what is in transit to it'
   t.equal(held(a, MINE), 0n)
   mesh.crash('b')
   await mesh.pass(20_000)
-  await mesh.passUntil(a.members.releaseName('b').durable)
+  const disk = mesh.diskOf('b')
+  disk.restore(new Map([...disk.image()].filter(([path]) => path.endsWith('.key'))))
   mesh.heal()
-  const again = await mesh.start('b', { worlds: ['nether'], dataDir: '/another' })
+  const again = await mesh.start('b', { worlds: ['nether'] })
   await mesh.passUntil(again.ready)
   await mesh.pass(20_000)
   // The world was on that disk alone. What had arrived there is gone with it, and does not arrive again.
