@@ -27,6 +27,7 @@ const GATE = [
   'cli/advised-commands',
   'backup/backup',
   'backup/backup-formats',
+  'backup/restore-elsewhere',
   'cli/program',
   'docs/examples',
   'docs/factory',

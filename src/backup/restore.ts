@@ -6,12 +6,12 @@ import { removeIfThere, writeTextFile } from '../base/util/text-file.js'
 import { CONFIG_NAME } from '../data-directory/config-file.js'
 import { homeOf } from '../data-directory/data-directory.js'
 import { writeClusterFile } from '../durable/commit/cluster-file.js'
-import { RESTORED_FILE } from '../durable/commit/copied-directory.js'
+import { ORIGINAL_GONE_FILE, RESTORED_FILE } from '../durable/commit/copied-directory.js'
 import { restoreAccess } from '../node/access/restore.js'
 import { RESTORED_SAVES } from '../node/health/advice.js'
 import { RESTORED_ALONE_NAME, UNFINISHED_RESTORE_NAME } from '../node/lifecycle/restored-directory.js'
 import { emptyDirectory } from '../platform/temporary-directory.js'
-import { confirm } from '../terminal/confirm.js'
+import { confirm, isAffirmed } from '../terminal/confirm.js'
 import type { CommandContext } from '../terminal/context.js'
 import { plain } from '../terminal/visible.js'
 import { requireEmpty } from './create.js'
@@ -54,6 +54,8 @@ export interface Restored {
   readonly kept: readonly string[]
   /** Whether the mesh has saves that it refuses until an operator accepts them. */
   readonly needsAcceptance: boolean
+  /** Whether the items stay with the original until an operator runs `reclaim`. */
+  readonly needsReclaim: boolean
 }
 
 /**
@@ -86,9 +88,11 @@ export async function restoreBackup(
     isRehearsal: rehearsal,
   })
   await saves.check()
+  const survey = await surveyBackup(environment, backup, manifest)
   const rejoinsGroup =
-    !wholeMesh && (options.isKept || (await confirmPeers(context, backup, manifest, options)))
-  const loss = wholeMesh ? await confirmLoss(context, backup, manifest, options) : undefined
+    !wholeMesh && (options.isKept || (await confirmPeers(context, survey, manifest, options)))
+  const isOriginalGone = !wholeMesh && (await askAboutOriginal(context, survey, manifest, options))
+  const loss = wholeMesh ? await confirmLoss(context, survey, manifest, options) : undefined
   const retired = loss?.retired ?? []
   let needsAcceptance = false
   await disk.makeDirectory(dataDir)
@@ -105,6 +109,7 @@ export async function restoreBackup(
     if (rehearsal) await markRehearsal(environment, dataDir)
     if (rejoinsGroup) await writeTextFile(disk, { directory: dataDir, name: RESTORED_ALONE_NAME }, ALONE_NOTE)
     if (!wholeMesh) await writeTextFile(disk, { directory: dataDir, name: RESTORED_FILE }, '\n')
+    if (isOriginalGone) await writeTextFile(disk, { directory: dataDir, name: ORIGINAL_GONE_FILE }, '\n')
     await copy(rehearsal ? filesOfRehearsal(names) : names.filter((name) => name !== CONFIG_NAME))
     // A backup of 1.0.0 names its mesh only in the manifest.
     await writeClusterFile(disk, dataDir, manifest.cluster_id)
@@ -128,7 +133,8 @@ export async function restoreBackup(
     interruption.release()
   }
   await removeMark(disk, dataDir)
-  return { manifest, dataDir, retired, kept: options.keep ?? [], needsAcceptance }
+  const needsReclaim = !wholeMesh && !isOriginalGone
+  return { manifest, dataDir, retired, kept: options.keep ?? [], needsAcceptance, needsReclaim }
 }
 
 /** No power cut may keep the mark's removal and lose an earlier change of the directory. */
@@ -162,6 +168,31 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
   })
 }
 
+type Survey = Awaited<ReturnType<typeof surveyBackup>>
+
+/**
+ * Returns whether the server's original directory is gone for good. One that is only cut off would go on spending the same items, so
+ * no answer counts as no. A script is not asked, because its standard input may stay open for ever.
+ * @throws RefusedError if the original answers although it is said to be gone
+ */
+async function askAboutOriginal(
+  context: CommandContext,
+  { publicKey }: Survey,
+  { address = '', server_id: name }: Manifest,
+  { isKept, yes }: RestoreOptions,
+): Promise<boolean> {
+  const isRunning = () => isAnswering(context.environment, address, publicKey)
+  if (yes || isKept) {
+    if (!(await isRunning())) return true
+    throw new RefusedError(
+      `${name} still runs at ${address}, and both would spend the same items. Stop it first, or use --rehearsal to restore beside it`,
+    )
+  }
+  if (!(context.stderr.isTTY && context.stdin.isTTY) || (await isRunning())) return false
+  const question = `Has the process of ${plain(name)} ended, and will its former data directory never run again?`
+  return isAffirmed(context, question)
+}
+
 /**
  * A server that is restored alone learns from its peers what the saves have seen since. Returns whether its
  * logins have to wait for the strong keys of its mesh, which a Raft group or a backend has.
@@ -169,11 +200,10 @@ export function surveyBackup(environment: Environment, backup: string, manifest:
  */
 async function confirmPeers(
   context: CommandContext,
-  backup: string,
+  { backend, hasLastingPeer, hasSaves, log }: Survey,
   manifest: Manifest,
   { yes }: RestoreOptions,
 ): Promise<boolean> {
-  const { backend, hasLastingPeer, hasSaves, log } = await surveyBackup(context.environment, backup, manifest)
   const mayHaveSaves = hasSaves || manifest.saves !== undefined || manifest.saves_left_out !== undefined
   // A backend that has survived holds the later writes, as a peer would.
   if (backend !== undefined) return mayHaveSaves
@@ -189,12 +219,11 @@ async function confirmPeers(
 /** Returns the servers to retire, and the backend that holds the strong keys. @throws RefusedError if one of the mesh still answers, or the operator declines */
 async function confirmLoss(
   context: CommandContext,
-  backup: string,
+  { backend, isDisposable, members, log, publicKey }: Survey,
   manifest: Manifest,
   { keep = [], rehearsal, saves, yes }: RestoreOptions,
 ): Promise<{ retired: string[]; backend?: string | undefined }> {
   const { environment, stderr } = context
-  const { backend, isDisposable, members, log, publicKey } = await surveyBackup(environment, backup, manifest)
   if (isDisposable)
     throw new RefusedError(
       `${manifest.server_id} is disposable, and cannot carry a mesh on. Restore the whole mesh from the backup of a lasting server`,

@@ -7,14 +7,19 @@ export async function confirm(
   question: string,
   isGiven: boolean | undefined,
 ): Promise<void> {
-  if (isGiven) return
+  if (isGiven || (await isAffirmed(context, question))) return
+  throw new RefusedError('not confirmed, so nothing has changed. A script can pass --yes')
+}
+
+/** Asks on stderr, and returns whether the answer is yes. */
+export async function isAffirmed(context: CommandContext, question: string): Promise<boolean> {
   context.stderr.write(`${question} [y/N] `)
   let answer = ''
   for await (const chunk of context.stdin) {
     answer += Buffer.from(chunk).toString()
     if (answer.includes('\n') || answer.length > 100) break
   }
-  if (/^y(es)?$/i.test(answer.split('\n')[0]!.trim())) return
+  if (/^y(es)?$/i.test(answer.split('\n')[0]!.trim())) return true
   context.stderr.write('\n')
-  throw new RefusedError('not confirmed, so nothing has changed. A script can pass --yes')
+  return false
 }

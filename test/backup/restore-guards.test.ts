@@ -107,7 +107,7 @@ t.test('only a server that is restored alone is advised to restore the whole mes
     advice,
     /start [ab] on the directory that is restored from its own backup\n {2}start the other servers/,
   )
-  t.match(advice, /silo-mesh reclaim/)
+  t.notMatch(advice, /silo-mesh reclaim/)
   t.notMatch(advice, /this has restored one server/)
 })
 

@@ -157,7 +157,7 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
             is: 0,
           })
       }
-      await reclaim([...servers.values()])
+      if (way !== 'together') await reclaim([...servers.values()])
       const logOf = way === 'together' ? oldestFirst.at(-1)! : chosen
       const diamonds = DIAMONDS_A_ROUND * BigInt(oldestFirst.length)
       await expectWorking(

@@ -15,7 +15,7 @@ const ONLY_FOR_REHEARSAL =
 
 /** What is left to do after a restore, in order. `backup` is given if its saves go with this restore. */
 export function nextSteps(
-  { dataDir, kept, manifest, needsAcceptance }: Restored,
+  { dataDir, kept, manifest, needsAcceptance, needsReclaim }: Restored,
   { rehearsal, saves: targets, wholeMesh }: RestoreOptions,
   hasGroup: boolean,
   backup?: string,
@@ -33,7 +33,9 @@ export function nextSteps(
       // With `wholeMesh` another backup recovers the group, and a further such restore would make a second mesh.
       ...(manifest.saves && !wholeMesh ? [ONLY_ONE_SERVER] : []),
       up,
-      run('reclaim', 'once it is linked, if the original directory is gone for good'),
+      ...(needsReclaim
+        ? [run('reclaim', 'once it is linked, if the original directory is gone for good')]
+        : []),
     ]
   const { saves } = manifest
   const hasSaves = saves !== undefined && backup !== undefined

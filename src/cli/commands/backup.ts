@@ -58,6 +58,9 @@ to be lost: this one becomes the only member, with all items of the backup, and 
 Given one backup of each of several servers, it works out which of them recovers the Raft group, and keeps the others.
 Restore each server where it will run: give every machine the same backups, and name its server with --server.
 
+A single server gets its items back if you confirm that its former data directory will never run again. A script does that
+with --yes. Otherwise it starts as a copy, whose items stay out of reach until you run "silo-mesh reclaim".
+
 With --saves, the command also restores the saves of a backup, and compares them with what the backup has recorded. It
 never overwrites any. Give one --saves for each that the backup was made with, in the same order, and connect as the
 role that the games use, which will own the tables. The restored mesh refuses all other saves from before the restore,
@@ -200,7 +203,7 @@ function describeRestored(
   describe(context, options, `restored ${dataDir}`, manifest, { data_dir: dataDir, retired: [...retired] })
   if (!hasGroup)
     context.stderr.write(
-      `After \`reclaim\`, items that players withdrew at ${plain(manifest.server_id)} since ${manifest.made_at} exist twice, unless another server knows of the withdrawal.\n`,
+      `${restored.needsReclaim ? 'After `reclaim`, items' : 'Items'} that players withdrew at ${plain(manifest.server_id)} since ${manifest.made_at} exist twice, unless another server knows of the withdrawal.\n`,
     )
   // The backup of a rehearsal has its secret, and so gives another one.
   const rehearsal = options.rehearsal || manifest.files.some(({ name }) => name === REHEARSAL_KEY_NAME)

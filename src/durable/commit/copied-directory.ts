@@ -10,6 +10,8 @@ export const MOVED_FILE = 'moved'
 export const COPY_FILE = 'copy'
 /** A restore of one server leaves this answer, so that the operator needs none. It says `COPY_FILE` wherever that is asked. */
 export const RESTORED_FILE = 'restored'
+/** A restore adds this file if the operator has said that the original is gone for good. The copy then reclaims its items unasked. */
+export const ORIGINAL_GONE_FILE = 'original-gone'
 
 /**
  * What has happened to a data directory since its server last ran. With 'only-copy' that does not matter, because the

@@ -231,10 +231,16 @@ export class WriterIdentity {
     const { durableState, logger } = this.options
     if (this.isChanging || this.timers.isStopped) return
     const { replica } = durableState.incarnation
-    logger.error(
-      { replica },
-      `this data directory is a copy, so the server continues as a new incarnation and the items of its original are out of reach. ${startedAsCopyRemedy(serverOfReplica(replica))}`,
-    )
+    if (durableState.isAlone)
+      logger.info(
+        { replica },
+        'this data directory replaces its original, and continues as a new incarnation',
+      )
+    else
+      logger.error(
+        { replica },
+        `this data directory is a copy, so the server continues as a new incarnation and the items of its original are out of reach. ${startedAsCopyRemedy(serverOfReplica(replica))}`,
+      )
     this.change(replica)
   }
 
