@@ -18,6 +18,8 @@ export class Mesh implements Surroundings {
   readonly backups = new Map<string, Disk>()
   readonly incarnations = new Map<string, number>()
   readonly circumstances = new Circumstances(() => this.withDisks, this.books, this.log)
+  /** The retired replicas that some server has reported as folded twice. */
+  readonly doubleFolds = new Set<ReplicaId>()
   withdrawalIds = 0
 
   get withDisks(): Server[] {

@@ -47,6 +47,7 @@ const MEMBER = {
 export interface Surroundings {
   readonly books: Books
   readonly log: StrongLog
+  readonly doubleFolds: Set<ReplicaId>
   verified(at: Server): void
   admitted(at: Server): void
   proposed(at: Server, operations: readonly Operation[]): void
@@ -280,6 +281,7 @@ export class Server {
       },
       onDropped: (partition, replica) => this.acknowledgements.forget(partition, replica),
       onTaken: () => undefined,
+      onDoubleFold: (last) => this.around.doubleFolds.add(last),
     })
     retirements.follow()
     retirements.start()

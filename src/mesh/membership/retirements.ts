@@ -19,6 +19,7 @@ import { isUpTo } from '../../state/model/fold.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { hasUnfinishedWithdrawals } from '../../state/partition/provisional.js'
 import { MAX_RESTORES, type RestoreTerms } from '../link/restores.js'
+import { hasFoldedPast, hasRivalHeir } from './core/double-folds.js'
 import { type HeldRow, hasAll } from './core/host-entry.js'
 import { LateLoans } from './core/late-loans.js'
 import {
@@ -56,6 +57,8 @@ export interface RetirementsOptions {
   readonly onDropped: (partition: string, replica: ReplicaId) => void
   /** Called when the final sequence numbers of this server's own retired replicas have been fixed. */
   readonly onTaken: (entry: Retirement) => void
+  /** Called, perhaps repeatedly, when both a replacement and an heir seem to have folded the replicas up to `last`. */
+  readonly onDoubleFold: (last: ReplicaId) => void
 }
 
 /** The progress of one server's retirement. */
@@ -324,9 +327,21 @@ export class Retirements implements Succession {
   /** Applies a change in the strong keys at once, and schedules any steps that follow from it. */
   private changed(change: StrongChange): void {
     const { records } = this.options
-    if (change.kind === 'reset') this.take(records.readAll())
-    else this.take(records.read(new Set(change.events.map(keyOf))))
+    const entries =
+      change.kind === 'reset' ? records.readAll() : records.read(new Set(change.events.map(keyOf)))
+    for (const entry of entries.values()) this.findDoubleFold(entry)
+    this.take(entries)
     this.look.ask()
+  }
+
+  /** Call it before the entry is applied. An heir knows of its retirement before that ends, so a fold without that knowledge is a second one. */
+  private findDoubleFold(entry: Retirement): void {
+    const { onDoubleFold, partitions } = this.options
+    const { last, phase } = entry
+    const hasEndedUnseen = phase === 'over' && !partitions.gone.has(last)
+    const isDoubled = (partition: Partition) =>
+      hasEndedUnseen ? hasFoldedPast(partition.ownReplica, last) : hasRivalHeir(entry, partition)
+    if ([...partitions.byName.values()].some(isDoubled)) onDoubleFold(last)
   }
 
   private take(changed: ReadonlyMap<string, Retirement>): void {
@@ -391,8 +406,10 @@ export class Retirements implements Succession {
       exceedsHere,
       hostsHere: (name: string) => byName.has(name),
     }
-    for (const [server, entry] of this.known.entries)
+    for (const [server, entry] of this.known.entries) {
+      this.findDoubleFold(entry)
       if (this.writes.isReady(server) && !this.reopens(server)) this.takeStep(server, entry, mesh)
+    }
     this.finishDroppedWorlds()
   }
 

@@ -34,7 +34,7 @@ import type { MemberDirectory } from '../../mesh/membership/members.js'
 import { raftLinks } from '../../mesh/membership/mesh-view.js'
 import { Replacements } from '../../mesh/membership/replacements.js'
 import { RetirementRecords } from '../../mesh/membership/retirement-records.js'
-import { Retirements } from '../../mesh/membership/retirements.js'
+import { Retirements, type RetirementsOptions } from '../../mesh/membership/retirements.js'
 import { StoppedMembers } from '../../mesh/membership/stopped-members.js'
 import type { Overlay } from '../../mesh/overlay/overlay.js'
 import type { EntryRow } from '../../state/model/rows.js'
@@ -77,6 +77,7 @@ export interface StructureOptions extends NodeParts {
   readonly keepsWorld: (world: string) => boolean
   /** See `RetirementsOptions`. */
   readonly onTaken: (entry: Retirement) => void
+  readonly onDoubleFold: RetirementsOptions['onDoubleFold']
 }
 
 export interface Structure {
@@ -229,6 +230,7 @@ export function createStructure(options: StructureOptions): Structure {
     },
     onDropped: (partition, replica) => gossip.replicator.acknowledgements.forget(partition, replica),
     onTaken: options.onTaken,
+    onDoubleFold: options.onDoubleFold,
   })
   const departedNames = new DepartedNames({
     ...{ environment, logger, serverId, store, view },

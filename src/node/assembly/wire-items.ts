@@ -3,6 +3,7 @@
 import { MeshAuditor } from '../../audit/mesh-auditor.js'
 import type { RenamedIds } from '../../base/model/items/item-names.js'
 import { partitionOfWorld } from '../../durable/commit/partitions.js'
+import { describeDoubleFold } from '../../mesh/membership/core/double-folds.js'
 import type { Partition } from '../../state/partition/partition.js'
 import { isLasting } from '../config/config.js'
 import { answerDoctor } from '../health/mesh-health.js'
@@ -70,7 +71,14 @@ export function buildStructure(core: NodeCore, parts: NodeParts): Structure {
       core.returned.taken(entry)
       core.inheritedWorlds.look()
     },
+    onDoubleFold: (last) => reportOnce(core, describeDoubleFold(last)),
   })
+}
+
+function reportOnce({ config, losses }: NodeCore, message: string): void {
+  if (losses.messages('doubled').some((earlier) => earlier.startsWith(message))) return
+  config.logger.error({}, message)
+  losses.add('doubled', message)
 }
 
 export function buildAuditor(core: NodeCore): MeshAuditor {

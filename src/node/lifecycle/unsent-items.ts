@@ -11,11 +11,7 @@ const MOST_NAMED = 20
  * Reports what players had put into the storages of a server before its name was refused. If a partition has no write
  * of the refuser, this server has never met that mesh, and none of its items can have reached it.
  */
-export function reportUnsentItems(
-  refuser: string,
-  partitions: Iterable<Partition>,
-  alert: Alert,
-): void {
+export function reportUnsentItems(refuser: string, partitions: Iterable<Partition>, alert: Alert): void {
   const named: string[] = []
   let kinds = 0
   for (const partition of partitions) {

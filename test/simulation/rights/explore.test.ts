@@ -25,6 +25,15 @@ t.test('the histories that once failed need only their known excuses', async (t)
   }
 })
 
+t.test('a server reports two folds of one replica only where a claimant has a rival heir', async (t) => {
+  const { mesh } = await replay(HISTORIES['a loan that both a claimant and an heir have folded']!.steps)
+  t.strictSame([...mesh.doubleFolds], ['a@3'])
+  for (const [name, { steps }] of Object.entries(HISTORIES)) {
+    const { circumstances, doubleFolds } = (await replay(steps)).mesh
+    if (doubleFolds.size > 0) t.ok(circumstances.hasRivalHeir, name)
+  }
+})
+
 t.test('a fixed seed finds nothing without an excuse', async (t) => {
   const { findings } = await explore({ seed: 1, histories: 150 })
   t.same(
