@@ -11,6 +11,7 @@ const { values: flags } = parseArgs({
     histories: { type: 'string', default: '5000' },
     findings: { type: 'string', default: '1' },
     unexcused: { type: 'string', default: '' },
+    'lose-log': { type: 'boolean', default: false },
     replay: { type: 'string' },
   },
 })
@@ -48,6 +49,7 @@ async function search(): Promise<boolean> {
     seed: count('seed'),
     histories: count('histories'),
     maxFindings: count('findings'),
+    losesLog: flags['lose-log'],
     excuses,
   })
   const { system, user } = process.cpuUsage(before)

@@ -4,7 +4,7 @@ import { isUpTo } from '../../src/state/model/fold.js'
 import type { Books, MoveKind, Moves } from './books.js'
 import { OCCASIONAL } from './history.js'
 import type { Oversight } from './oversights.js'
-import { Proposals, reclaimsIn } from './proposals.js'
+import { forgottenReclaims, Proposals, reclaimsIn } from './proposals.js'
 import { Redirects } from './redirects.js'
 import { RivalFolds } from './rival-folds.js'
 import type { Server } from './server.js'
@@ -24,6 +24,8 @@ export type Circumstance =
   | 'lost-reclaim'
   | 'lost-fold'
   | 'only-newcomers'
+  | 'recovery'
+  | 'lost-log'
 
 /** What a server has been told during its run. */
 interface Told {
@@ -77,7 +79,7 @@ export class Circumstances {
   constructor(
     private readonly servers: () => readonly Server[],
     private readonly books: Books,
-    log: StrongLog,
+    private readonly log: StrongLog,
   ) {
     this.proposals = new Proposals(log)
     this.rivalFolds = new RivalFolds(books)
@@ -229,6 +231,30 @@ export class Circumstances {
     const ofFolds = (this.folded.get(replica) ?? 0n) & this.books.madeBy(isForgotten)
     const moves = (books: Books) => (books.madeBy((by) => by === replica) & ~common) | ofFolds
     this.overlooked({ hole: 'unnoticed-restore', moves, forgottenMoves: moves, claimant: replica })
+  }
+
+  /**
+   * Call it before the log falls back to this server's copy. If that forgets the choice of an heir, a claimant or a second heir can
+   * get the retired replicas too, and with them all that they had inherited.
+   */
+  logFallsBack({ store }: Server): void {
+    this.found.add('recovery')
+    for (const last of forgottenReclaims(this.log, store.revision)) {
+      const moves = (books: Books) => {
+        const retired = books.madeBy((by) => isUpTo(by, last)) | books.lentTo((to) => isUpTo(to, last))
+        return [...this.folded].reduce(
+          (all, [by, folded]) => (isUpTo(by, last) ? all | folded : all),
+          retired,
+        )
+      }
+      this.overlooked({
+        hole: 'lost-log',
+        moves,
+        repeatedDeposits: moves,
+        repeatedWithdrawals: moves,
+        carriedTwice: () => moves(this.books),
+      })
+    }
   }
 
   /** Call it once the mesh has healed. */

@@ -22,6 +22,8 @@ export const EXCUSES: Excuses = {
   'lost-fold': TOO_MANY,
   // The result is that of any other claim which a retirement overlooks.
   'only-newcomers': [...TOO_MANY, 'stuck', 'minted'],
+  // Only the step `recover` leads here. A second heir is a rival like a claimant.
+  'lost-log': [...TOO_MANY, 'stuck', 'minted'],
 }
 
 /** A wrong count is excused only up to the amount that the holes have overlooked. */

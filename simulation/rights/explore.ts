@@ -32,6 +32,8 @@ export interface ExploreOptions {
   readonly excuses?: Excuses
   /** The search ends after so many findings that differ in their check or their circumstances. The default is 1. */
   readonly maxFindings?: number
+  /** Whether histories also recover the Raft group from an older copy of its log. */
+  readonly losesLog?: boolean
 }
 
 export interface Exploration {
@@ -49,6 +51,7 @@ export interface Exploration {
 export async function explore({
   excuses = EXCUSES,
   histories,
+  losesLog = false,
   maxFindings = 1,
   seed,
 }: ExploreOptions): Promise<Exploration> {
@@ -76,7 +79,7 @@ export async function explore({
     }
     const source = function* (mesh: Mesh) {
       yield* prefix
-      yield* new RandomSteps(mesh, random)
+      yield* new RandomSteps(mesh, random, losesLog)
     }
     const heals = random.chance(HEALED)
     const outcome = await play(source, { afterStep, excuses, heals })

@@ -12,6 +12,7 @@ const KINDS = [
   ...['tick', 'collect', 'report', 'settle', 'wait', 'age'],
   ...['link', 'cut', 'isolate'],
   ...['start', 'stop', 'kill', 'crash', 'wipe', 'backup', 'restore', 'rewind', 'propose', 'retire'],
+  'recover',
   ...['round', 'calm'],
 ] as const
 export type StepKind = (typeof KINDS)[number]

@@ -9,6 +9,8 @@ export interface Oversight<Hole> {
   readonly claimant?: ReplicaId
   /** The moves that their own replica has forgotten, so that it may confirm a withdrawal which it had compensated. */
   readonly forgottenMoves?: (books: Books) => Moves
+  /** The deposits that two heirs both add. */
+  readonly repeatedDeposits?: (books: Books) => Moves
   /** The withdrawals that two rival folds both subtract. */
   readonly repeatedWithdrawals?: (books: Books) => Moves
   /** The moves that a replica's cell has twice, because it has inherited both rival folds. */
@@ -36,7 +38,9 @@ export function explainedBy(
   const claimed = books.claims
     .filter(({ by }) => oversights.some(({ claimant }) => claimant === by))
     .reduce((sum, { amount }) => sum + amount, 0)
+  const addedTwice = oversights.reduce((all, each) => all | (each.repeatedDeposits?.(books) ?? 0n), 0n)
   return (
+    books.sum('deposit', addedTwice) +
     books.sum('withdraw', hidden) +
     books.sum('grant', hidden) +
     books.sum('refund', hidden) +

@@ -63,6 +63,17 @@ export function reclaimsIn(operations: readonly Operation[], { records }: Server
   })
 }
 
+/** The last replicas of the retirements that are further in the log than in a copy at this revision, and have had an heir. */
+export function forgottenReclaims(log: StrongLog, revision: number): ReplicaId[] {
+  const copy = log.keysAt(revision)
+  const stored = log.keysAt(log.entries.length).list({ prefix: RETIREMENT_PREFIX, limit: NAMES.length })
+  return stored.flatMap(({ key, modRevision, value }) => {
+    const { before, last, phase } = decodeRetirement(value)
+    if (copy.get(key)?.modRevision === modRevision) return []
+    return phase === 'fenced' && before === '' ? [] : last
+  })
+}
+
 function metBy({ directory }: Server): ReplicaId[] {
   return NAMES.flatMap((name) => directory.get(name)?.replica ?? [])
 }

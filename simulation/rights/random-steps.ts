@@ -18,7 +18,7 @@ interface Stall extends Partial<Pick<Step, 'at' | 'kind' | 'to'>> {
 export class RandomSteps {
   private readonly stalls: Stall[] = []
 
-  private readonly events: readonly (() => Iterable<Step>)[] = [
+  private readonly events: (() => Iterable<Step>)[] = [
     () => this.partlySent({ kind: 'deposit', at: this.victim(), amount: this.amount() }),
     () => this.partlySent({ kind: 'withdraw', at: this.rich(), amount: this.amount() }),
     () => this.partlySent({ kind: 'overdraw', at: this.victim(), amount: 1 }),
@@ -55,7 +55,14 @@ export class RandomSteps {
   constructor(
     private readonly mesh: Mesh,
     private readonly random: SeededRandom,
-  ) {}
+    losesLog = false,
+  ) {
+    if (losesLog)
+      this.events.push(
+        () => this.comesBack('recover', this.any()),
+        () => this.forgetRetirement(VICTIM),
+      )
+  }
 
   *[Symbol.iterator](): Iterator<Step> {
     // On a busy server, each turn's writes are a generation of their own.
@@ -177,6 +184,16 @@ export class RandomSteps {
     yield* this.maybe([{ kind: 'link', at, to: 'd' }, ...this.sendOn('d', at), ...this.inTurn(at, 'tick')])
     const stall = this.random.pick<Stall>([this.stall(), { kind: 'commit', at }])
     for (let left = this.random.integer(0, 6); left > 0; left--) yield* this.roundDespite([stall])
+  }
+
+  /** The group is recovered on a server that has missed some part of a retirement. */
+  private *forgetRetirement(lost: string): Iterable<Step> {
+    const { random } = this
+    const at = random.pick(['b', 'c'])
+    yield* [...this.inTurn(lost, 'wipe'), this.retire(lost)]
+    for (let left = random.integer(0, MAX_ROUNDS); left > 0; left--) yield { kind: 'round' }
+    for (let left = random.integer(1, 4); left > 0; left--) yield* this.roundDespite([{ kind: 'apply', at }])
+    yield* [...this.inTurn(at, 'isolate'), ...this.comesBack('recover', at)]
   }
 
   private *roundDespite(stalls: readonly Stall[]): Iterable<Step> {

@@ -208,7 +208,8 @@ export class Server {
       startsOf: (name) => heard(name)?.disk.starts,
       rival: undefined,
     }
-    const intactSince = () => (this.hasCurrentKeys ? 0 : Number.POSITIVE_INFINITY)
+    const intactSince = () =>
+      this.hasCurrentKeys ? this.around.log.recoveryBefore(store.revision) : Number.POSITIVE_INFINITY
     const stopped = new StoppedMembers({
       directory,
       durable,

@@ -77,6 +77,8 @@ function stepOfOne(mesh: Mesh, at: Server, { amount = 1, kind, replica }: Step):
       if (mesh.running.size <= 2) return false
       mesh.destroy(at.name)
       return true
+    case 'recover':
+      return recover(mesh, at)
     case 'backup':
       if (at.startup.stage !== 'loaded' || !journal.isIdle) return false
       mesh.backUp(at)
@@ -283,6 +285,18 @@ function stop(mesh: Mesh, at: Server): boolean {
   mesh.log.commit({ success: writeStanding(name, encodeStanding({ replica, starts: disk.starts, report })) })
   mesh.circumstances.stopped(at)
   mesh.stop(at)
+  return true
+}
+
+/** The log falls back to this server's copy. The operator has chosen the highest one among the servers that it reaches. */
+function recover(mesh: Mesh, at: Server): boolean {
+  const { journal, reach, store } = at
+  if (!at.isVerified || store.revision === 0) return false
+  if (reach.some((name) => mesh.running.get(name)!.store.revision > store.revision)) return false
+  mesh.circumstances.logFallsBack(at)
+  mesh.log.fallBackTo(store.revision)
+  journal.records.push({ revision: mesh.log.entries.length })
+  mesh.boot(journal.copy('written'))
   return true
 }
 

@@ -13,10 +13,31 @@ import { decodeStanding } from '../../src/mesh/membership/core/retirement.js'
 
 const NO_LEASES = new Leases()
 
-/** Stands in for Raft with one log that is never lost. Each transaction that succeeds is an entry and a revision. */
+/** Stands in for Raft with one log. Each transaction that succeeds is an entry and a revision. */
 export class StrongLog {
   readonly entries: (readonly Operation[])[] = []
-  private readonly keys = new KeyValueStore()
+  /** Maps the revision of each recovery to the one that it continues. There is at most one for each step. */
+  private readonly recoveries = new Map<number, number>()
+  private keys = new KeyValueStore()
+
+  /** Gives up all that a copy at this revision lacks. Revisions keep growing, as they do with a new epoch. */
+  fallBackTo(revision: number): void {
+    this.recoveries.set(this.entries.push([]), revision)
+    this.keys = this.keysAt(this.entries.length)
+  }
+
+  /** The latest recovery up to this revision, or 0. */
+  recoveryBefore(revision: number): number {
+    return [...this.recoveries.keys()].findLast((each) => each <= revision) ?? 0
+  }
+
+  keysAt(revision: number): KeyValueStore {
+    const recovery = this.recoveryBefore(revision)
+    const keys = recovery === 0 ? new KeyValueStore() : this.keysAt(this.recoveries.get(recovery)!)
+    for (let next = recovery + 1; next <= revision; next++)
+      execute(keys, NO_LEASES, this.entries[next - 1]!, next)
+    return keys
+  }
 
   commit({ comparisons = [], success }: StrongTransaction): TransactionResult {
     const failedComparison = firstFailing(this.keys, comparisons)
@@ -34,7 +55,7 @@ export class StrongLog {
 /** One server's copy of the strong keys. It lags behind the log, and its calls stay unanswered, until `catchUp`. */
 export class LogFollower implements StrongKeys {
   revision = 0
-  private readonly keys = new KeyValueStore()
+  private keys = new KeyValueStore()
   private listener: ((change: StrongChange) => void) | undefined
   /** The calls since the last `catchUp`. */
   private readonly unanswered: (() => void)[] = []
@@ -56,6 +77,12 @@ export class LogFollower implements StrongKeys {
   }
 
   applyUpTo(revision: number): void {
+    const recovery = this.log.recoveryBefore(revision)
+    if (recovery > this.revision) {
+      this.keys = this.log.keysAt(recovery)
+      this.revision = recovery
+      this.listener?.({ kind: 'reset', revision: recovery })
+    }
     for (const operations of this.log.entries.slice(this.revision, revision)) {
       const events = execute(this.keys, NO_LEASES, operations, ++this.revision)
       this.listener?.({ kind: 'events', events, revision: this.revision })

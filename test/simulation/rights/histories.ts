@@ -25,6 +25,13 @@ export const HISTORIES: Readonly<Record<string, { steps: string; needs: Circumst
     steps: `deposit a 2; round; grant a c 1; commit a; send a c; wipe a; start a; link a b; send b a a@1;
       wait a; tick a`,
   },
+  'a recovery that forgets an heir, who folds beside a claimant': {
+    needs: ['lost-log'],
+    steps: `deposit a 2; calm; calm; backup c; wipe a; retire b a@1; report b; apply c; report c; apply b;
+      report b; apply b; restore c; start a; link a c; wait c; recover c; link a c; link a b; wait a;
+      commit a; send a b; send a c; commit b; commit c; send b a; send c a; tell b a; tell c a; apply a;
+      wait a; tick a; commit a; tick b; commit b; tick b; commit b`,
+  },
   'a claim of a replica that is retired': {
     needs: [],
     steps: `deposit a 2; round; wipe a; retire b a@1; start a; report b; apply c; report c; apply b;
