@@ -186,14 +186,24 @@ export class RandomSteps {
     for (let left = this.random.integer(0, 6); left > 0; left--) yield* this.roundDespite([stall])
   }
 
-  /** The group is recovered on a server that has missed some part of a retirement. */
+  /** The group is recovered on a server that has missed a part of a retirement, or all of it with a restore. */
   private *forgetRetirement(lost: string): Iterable<Step> {
     const { random } = this
-    const at = random.pick(['b', 'c'])
-    yield* [...this.inTurn(lost, 'wipe'), this.retire(lost)]
-    for (let left = random.integer(0, MAX_ROUNDS); left > 0; left--) yield { kind: 'round' }
-    for (let left = random.integer(1, 4); left > 0; left--) yield* this.roundDespite([{ kind: 'apply', at }])
-    yield* [...this.inTurn(at, 'isolate'), ...this.comesBack('recover', at)]
+    const [at, other] = random.shuffle(['b', 'c']) as [string, string]
+    yield* [{ kind: 'calm' } as const, ...this.inTurn(at, 'backup'), ...this.inTurn(lost, 'wipe')]
+    yield { ...this.retire(lost), at: other }
+    const stalls = [this.stall(), random.pick<Stall>([{ kind: 'tick' }, { kind: 'apply', at }])]
+    for (let left = random.integer(1, MAX_ROUNDS); left > 0; left--) yield* this.roundDespite(stalls)
+    yield* [...this.inTurn(at, random.pick(['isolate', 'restore'] as const)), ...this.inTurn(lost, 'start')]
+    yield* [
+      { kind: 'link', at, to: lost } as const,
+      ...this.inTurn(at, 'wait'),
+      ...this.comesBack('recover', at),
+    ]
+    yield* this.links(lost)
+    const lagging = (['apply', 'tick'] as const).map((kind) => ({ kind, at: other }))
+    for (let left = random.integer(0, 4); left > 0; left--) yield* this.roundDespite(lagging)
+    yield* this.maybe(this.inTurn(other, 'tick', 'commit', 'tick', 'commit'))
   }
 
   private *roundDespite(stalls: readonly Stall[]): Iterable<Step> {
