@@ -5,6 +5,7 @@ import { type Manifest, readIntactBackup } from '../../backup/manifest.js'
 import { withBackupNode } from '../../backup/offline-node.js'
 import { NotFoundError } from '../../base/model/errors.js'
 import { RefusedError } from '../../base/model/program-errors.js'
+import { isoDateMs } from '../../base/util/time-text.js'
 import { findDataDir } from '../../data-directory/data-directory.js'
 import { RESTORE_BY } from '../../durable/ledger/entry.js'
 import { adminAccess } from '../../node/access/admin.js'
@@ -92,7 +93,7 @@ export async function restoreStorage(
     `This creates and destroys items. Whatever players have taken since ${manifest.made_at} stays with them.\n`,
   )
   await confirm(context, `Put ${plain(storage)} back?`, options.yes)
-  const notice = { ...place, backup_ms: Date.parse(manifest.made_at), changes: differences.length }
+  const notice = { ...place, backup_ms: isoDateMs(manifest.made_at)!, changes: differences.length }
   await client.call('restore_notice', { ...notice, timeout_ms: timeoutMs }, 2 * timeoutMs)
   const by = RESTORE_BY + manifest.made_at
   // Withdrawals can fail, so they come first: a failed run has then created nothing.

@@ -1,6 +1,6 @@
 import { ConflictError } from '../../../base/model/errors.js'
 import type { ReplicaId } from '../../../base/model/identity.js'
-import { isoDateMs } from '../../../base/util/time-text.js'
+import { isoDateMs, isoTime } from '../../../base/util/time-text.js'
 import { type LedgerLine, RESTORE_BY } from '../../../durable/ledger/entry.js'
 
 /** `restore-storage` has set one item of one storage back to a backup. */
@@ -70,10 +70,9 @@ export class Restores {
 }
 
 function mayRepeat({ backupMs, serverId, storage, timeMs, world }: RestoreNotice): ConflictError {
-  const [backup, time] = [backupMs, timeMs].map((ms) => new Date(ms).toISOString())
   const place = world === undefined ? storage : `${storage} in ${world}`
   return new ConflictError(
-    `${serverId} has put ${place} back to a backup, which may have reversed some of these operations, and no running server has all lines of that restore. Start ${serverId} or the keepers that are away, or select other storages, or times before ${backup} or after ${time}`,
+    `${serverId} has put ${place} back to a backup, which may have reversed some of these operations, and no running server has all lines of that restore. Start ${serverId} or the keepers that are away, or select other storages, or times before ${isoTime(backupMs)} or after ${isoTime(timeMs)}`,
   )
 }
 
