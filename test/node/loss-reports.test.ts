@@ -28,7 +28,7 @@ t.test('a report outlasts a power cut, until it is dismissed', async (t) => {
   await mesh.pass(1_000)
   await restart()
   t.match(found(), [/^a sword exists twice \(\d{4}-/])
-  t.match(await mesh.passUntil(losses().dismiss()), [/a sword exists twice$/])
+  t.match(await mesh.passUntil(losses().dismiss()), { reports: [/a sword exists twice$/], omitted: 0 })
   await restart()
   t.strictSame(found(), [])
 })

@@ -50,7 +50,7 @@ export function reportHandlers(
       await node.members.retire(servers, { timeoutMs })
       return toWire({ retiring: node.status().retiring })
     },
-    saves_dismiss: async () => ({ reports: await adminAccess(node).dismissLosses() }),
+    saves_dismiss: () => adminAccess(node).dismissLosses(),
     saves: async (_, send, signal) => {
       const { hasOpenMoves } = adminAccess(node)
       for (const { isOpen, scope } of node.saves.unreconciled()) {

@@ -314,7 +314,7 @@ export const reportRoutes = {
     'POST /v1/saves/dismiss',
     "Forget this server's reports of lost or doubled items, and get them",
     {},
-    v.object({ reports: v.array(v.string()) }),
+    v.object({ reports: v.array(v.string()), omitted: v.number() }),
   ),
   saves: stream(
     'GET /v1/saves/unreconciled',

@@ -113,8 +113,11 @@ async function settle(context: CommandContext, options: SaveOptions): Promise<vo
 
 async function dismiss(context: CommandContext, options: CommonOptions): Promise<void> {
   const done = await ask(context, options, 'saves_dismiss', {})
-  if (options.json) printJson(context.stdout, done)
-  else context.stdout.write([...done.reports, `reports dismissed: ${done.reports.length}\n`].join('\n'))
+  if (options.json) return printJson(context.stdout, done)
+  const { omitted, reports } = done
+  if (omitted > 0) context.stdout.write(`earlier reports, which only the log has: ${omitted}\n`)
+  for (const report of reports) context.stdout.write(`${plain(report)}\n`)
+  context.stdout.write(`reports dismissed: ${omitted + reports.length}\n`)
 }
 
 /** @throws UsageError */

@@ -5,6 +5,7 @@ import { partitionOfWorld } from '../../durable/commit/partitions.js'
 import type { Ledger } from '../../durable/ledger/ledger.js'
 import type { OpenOffline } from '../../saves/offline/offline-reconciler.js'
 import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
+import type { Dismissed } from '../health/loss-reports.js'
 import { judgeMesh } from '../health/mesh-health.js'
 import { MeshWatch } from '../health/mesh-watch.js'
 import { coreOf } from '../internals.js'
@@ -42,7 +43,7 @@ export interface AdminAccess
   /** Whether logins wait, because this server was restored alone and has not found its mesh. */
   isRejoining(): boolean
   /** See `LossReports.dismiss`. */
-  dismissLosses(): Promise<string[]>
+  dismissLosses(): Promise<Dismissed>
   /** Whether a host may lack a world's latest writes: it is away, or it is this server and holds none. */
   mayLackWrites(server: string, world: string): boolean
   /** Whether the stored save may lack moves that only this server can undo. */

@@ -25,6 +25,14 @@ const storedReports = v.pipe(
 
 type Stored = v.InferOutput<typeof storedReports>
 
+/** What a dismissal has forgotten. */
+export interface Dismissed {
+  /** The oldest first, each with its time. */
+  readonly reports: string[]
+  /** The number of earlier reports, which only the log has. */
+  readonly omitted: number
+}
+
 interface LossReportsOptions {
   readonly dataDir?: string | undefined
   readonly logger: Logger
@@ -88,19 +96,20 @@ export class LossReports implements Losses {
     this.writeSoon()
   }
 
-  /** Forgets all reports, and resolves to their messages. @throws DiskError */
-  async dismiss(): Promise<string[]> {
-    const messages = this.stored.reports.map(({ at_ms, message }) => `${isoTime(at_ms)}: ${message}`)
+  /** Forgets all reports. @throws DiskError */
+  async dismiss(): Promise<Dismissed> {
+    const reports = this.stored.reports.map(({ at_ms, message }) => `${isoTime(at_ms)}: ${message}`)
     const before = this.stored
-    if (before.omitted > 0) messages.unshift(`only the log has the ${before.omitted} earlier reports`)
     this.stored = none()
     const writing = this.written.then(() => this.write())
     // The caller hears of a failure, and the reports are kept.
     this.written = writing.catch(() => {
-      this.stored = { ...before, reports: [...before.reports, ...this.stored.reports].slice(-MAX_REPORTS) }
+      const all = [...before.reports, ...this.stored.reports]
+      const omitted = before.omitted + this.stored.omitted + Math.max(0, all.length - MAX_REPORTS)
+      this.stored = { ...before, omitted, reports: all.slice(-MAX_REPORTS) }
     })
     await writing
-    return messages
+    return { reports, omitted: before.omitted }
   }
 
   /** Awaits the file, with another attempt if the last write has failed. It never rejects. */
