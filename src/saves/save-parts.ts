@@ -25,6 +25,10 @@ import type { StoreAdmission } from './stores/store-admission.js'
 import type { StoreLimiter } from './stores/store-limiter.js'
 import type { PendingLogouts } from './writing/pending-logouts.js'
 
+/** Why a server refuses logins until `hasMetMesh`. */
+export const UNMET_MESH =
+  'this server has a new data directory, and admits nobody until it has met its mesh; check its peers and the secret, and try again'
+
 /** The parts of a node that save sessions depend on. */
 export interface SaveParts extends CheckpointParts {
   readonly logger: Logger

@@ -101,6 +101,15 @@ local function count_held(meta, counted)
 	return held
 end
 
+-- All chests get the same refusal at each visit, so it is logged only when it changes.
+local last_refusal
+local function note_refusal(message)
+	if message and message ~= last_refusal then
+		minetest.log("warning", "[silo_mesh] no chest can be opened: " .. message)
+	end
+	last_refusal = message
+end
+
 local function open(state, meta, counted)
 	local mark = meta:get("mark")
 	-- Opening it here would end the session of the world that this one was copied from.
@@ -122,6 +131,7 @@ local function open(state, meta, counted)
 			if result.pending then
 				open(state, present, result.count)
 			elseif result.mark then
+				note_refusal(nil)
 				for _, correction in ipairs(result.corrections) do
 					minetest.log("action", ("[silo_mesh] %s is corrected by %s %s"):format(
 						minetest.pos_to_string(state.pos), correction.amount, correction.item.id))
@@ -132,6 +142,8 @@ local function open(state, meta, counted)
 				store(state, present, result.mark, result.position, result.corrections)
 			elseif FINAL_ERRORS[result.error.code] then
 				begin_anew(state, present, result.error.message)
+			elseif result.error.code == "NO_QUORUM" then
+				note_refusal(result.error.message)
 			end
 		end)
 	end)

@@ -2,6 +2,7 @@
 
 import { AbortedError, LinkRefusedError, NoQuorumError, NotRunningError } from '../../base/model/errors.js'
 import { Deadline } from '../../base/util/deadline.js'
+import { UNMET_MESH } from '../../saves/save-parts.js'
 import type { NodeCore } from '../node-core.js'
 import { REJOINING_REMEDY } from './restored-directory.js'
 
@@ -10,10 +11,7 @@ const FIRST_LINK_MS = 10_000
 /** Until its first link, the others take a new server for the former one of its name, and never have its unsaved moves undone. */
 export async function awaitFirstLink(core: NodeCore, signal: AbortSignal): Promise<void> {
   if (signal.aborted) throw new AbortedError('the load was aborted')
-  const expired = () =>
-    new NotRunningError(
-      'this server has a new data directory, and admits nobody until it has met its mesh; check its peers and the secret, and try again',
-    )
+  const expired = () => new NotRunningError(UNMET_MESH)
   const deadline = new Deadline({ timeoutMs: FIRST_LINK_MS, signal, environment: core.environment, expired })
   try {
     await deadline.wait(core.ready)

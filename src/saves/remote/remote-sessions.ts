@@ -72,6 +72,7 @@ import { type EndSession, OutdatedStamps } from './outdated-stamps.js'
 import { RemoteCarriedMarks } from './remote-carried-marks.js'
 import type { RemoteGames } from './remote-games.js'
 import { RemoteRecalls, type WaitingLogin } from './remote-recalls.js'
+import { StartWaits } from './start-waits.js'
 import { StrandedSaves } from './stranded-saves.js'
 
 /** The most saves that games in other processes are opening at once. */
@@ -197,6 +198,7 @@ export class RemoteSessions {
   private readonly outdatedStamps: OutdatedStamps
   private readonly carried: RemoteCarriedMarks
   private readonly recalls: RemoteRecalls
+  private readonly startWaits: StartWaits
   /** Caches the latest parsed mark, because most operations name the same session as the one before. */
   private lastParsed: SaveMark | undefined
 
@@ -209,6 +211,7 @@ export class RemoteSessions {
     this.carried = new RemoteCarriedMarks(parts, channel, registry.stopped)
     this.outdatedStamps = new OutdatedStamps(parts, channel)
     this.recalls = new RemoteRecalls(parts, channel)
+    this.startWaits = new StartWaits(parts)
     this.games = parts.games
     this.stranded = new StrandedSaves(parts, {
       ...registry,
@@ -233,10 +236,13 @@ export class RemoteSessions {
     )
   }
 
-  /** See `RemoteRecalls.recall`. @throws InvalidArgumentError too */
+  /** See `RemoteRecalls.recall`. @throws InvalidArgumentError and NoQuorumError too */
   recall(session: string, login: WaitingLogin): number {
     this.requireNotDeparting()
-    return this.recalls.recall(this.parse(session), login)
+    const mark = this.parse(session)
+    // The holder is asked meanwhile, because the game counts this time as its silence.
+    this.startWaits.mustWait(mark.checkpoint.scope, login.timeoutMs)
+    return this.recalls.recall(mark, login)
   }
 
   /**
@@ -337,8 +343,7 @@ export class RemoteSessions {
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()
     else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
-    if (this.parts.moveGate.isClosing || this.parts.awaitsStrongKeys() || !this.parts.hasMetMesh())
-      return undefined
+    if (this.startWaits.mustWait(key, options.timeoutMs) || this.parts.moveGate.isClosing) return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     if (mark && !options.accept) {
       const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint
