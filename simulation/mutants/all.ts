@@ -24,6 +24,7 @@ import { joinMutants } from './joins.js'
 import { keeperMutants } from './keepers.js'
 import { leaseMutants } from './leases.js'
 import { ledgerMutants } from './ledger.js'
+import { loginOrderMutants } from './login-order.js'
 import { loneServerMutants } from './lone-servers.js'
 import { longLivesMutants } from './long-lives.js'
 import { lostDiskMutants } from './lost-disks.js'
@@ -88,6 +89,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...saveMutants,
   ...takeOverMutants,
   ...claimMutants,
+  ...loginOrderMutants,
   ...lostDiskMutants,
   ...backupMutants,
   ...dealMutants,

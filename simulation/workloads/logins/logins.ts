@@ -7,6 +7,7 @@ import { Line, type LineQuality } from '../deals/line.js'
 import { awaitLastLogouts } from '../saves.js'
 import type { Workload } from '../workload.js'
 import { Commuter } from './commuter.js'
+import { logInOverlapping } from './overlapping-logins.js'
 import { logInAfterRestore } from './restored-mesh.js'
 import { ShortVisit } from './short-visit.js'
 import { logInOnSickDisk } from './sick-server.js'
@@ -26,7 +27,7 @@ const finishers = new WeakMap<Run, () => void>()
 /**
  * Players log in and out in quick succession, so that most logins claim their save (U21). Logins race, are refused and aborted, and meet
  * crashes. The database delays statements, loses answers and fails over. The healed mesh then stages the situations in which a login
- * must read instead.
+ * must read instead, and overlapping logins, of which the newest must win (U23).
  */
 export const logins: Workload = {
   name: 'logins',
@@ -62,6 +63,7 @@ export const logins: Workload = {
 
 async function stage(run: Run, commuters: readonly Commuter[], random: SeededRandom): Promise<void> {
   const server = random.pick(run.members.filter(({ node }) => node))
+  await logInOverlapping(run, random.fork('overlapping'))
   await logInOnSickDisk(run, server, random.pick(['low', 'hung'] as const))
   if (random.chance(RESTORE_SHARE)) await logInAfterRestore(run, server, commuters, random)
 }

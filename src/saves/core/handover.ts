@@ -35,6 +35,8 @@ export interface HandoverRequest {
   readonly offset: number
   /** Makes a fence a *recall*, which asks this game to close the session and does not wait for that. */
   readonly holder?: Holder
+  /** In the fence of a login: how long ago that began. The owner then spares the session of a newer one; see `login-order.ts`. */
+  readonly loginAgeMs?: number
 }
 
 export interface Done {
@@ -59,6 +61,8 @@ export type NotDone =
   | { readonly status: 'unverifiable'; readonly detail: string; readonly isOutdated?: boolean }
   /** The owner has had a later session, which the asker's fence did not cover. */
   | { readonly status: 'unfenced' }
+  /** The session is of a newer login than one of that age, and goes on. */
+  | { readonly status: 'overtaken'; readonly loginAgeMs: number }
 
 /** 'departed': the server was retired or has left for good. 'unknown': this server has never heard of it. */
 export type Membership = 'member' | 'departed' | 'unknown'
@@ -160,6 +164,8 @@ export function afterReply(handover: PendingHandover, reply: Reply): Handover {
         ...beginHandover(mark, firstStep),
         obstacle: { reason: 'busy', detail: 'it has opened the save again' },
       }
+    case 'overtaken':
+      return { ...handover, obstacle: { reason: 'busy', detail: 'it has the session of a later login' } }
     case 'unverifiable':
       return { state: 'unverifiable', mark, detail: reply.detail, isOutdated: reply.isOutdated }
     case 'silent':

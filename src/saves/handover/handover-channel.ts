@@ -12,6 +12,7 @@ import {
   nextRequest,
   type PendingHandover,
 } from '../core/handover.js'
+import { overtakenError } from '../core/login-order.js'
 import { LentNotices } from '../offline/lent-notices.js'
 import type { SaveParts } from '../save-parts.js'
 import {
@@ -47,14 +48,20 @@ export class HandoverChannel {
     this.lostLogs = new LostLogs(parts, (server, request) => this.send(server, request, {}))
   }
 
-  /** Sends the next request of a handover, and returns the state to which the answer, or its absence, leads. */
+  /**
+   * Sends the next request of a handover, and returns the state to which the answer, or its absence, leads.
+   * @throws ScopeClosedError if the handover is that of a login which a later one has overtaken
+   */
   async advance(handover: PendingHandover, limit: Partial<Limit>): Promise<Handover> {
     const { freedIds, membershipOf } = this.parts
     const { checkpoint, owner } = handover.mark
-    const request = nextRequest(handover)
+    const request = this.withAgeOfLogin(nextRequest(handover))
     const answer =
       (await this.ask(request, limit)) ??
       (membershipOf(owner) === 'departed' ? this.lostLogs.answer(request) : undefined)
+    // A refusal of another age may be meant for an earlier login here, which has asked about the same mark.
+    if (answer?.status === 'overtaken' && answer.loginAgeMs === request.loginAgeMs)
+      throw overtakenError(checkpoint.scope, owner)
     if (answer?.status !== 'done')
       return this.unlessRestored(
         afterReply(handover, answer ?? { status: 'silent', membership: membershipOf(owner) }),
@@ -67,6 +74,12 @@ export class HandoverChannel {
     }
     freedIds.inherit(checkpoint.scope, answer.awaited)
     return afterReply(handover, answer)
+  }
+
+  /** The fence of a carried mark has no age, since the session that it ends has lost the save already. */
+  private withAgeOfLogin(request: HandoverRequest): HandoverRequest {
+    const loginAgeMs = request.step === 'fence' && this.owner.ageOfLogin(request.mark.checkpoint.scope)
+    return loginAgeMs ? { ...request, loginAgeMs } : request
   }
 
   /**

@@ -36,7 +36,7 @@ const MAX_TALLIED_PARTITIONS = 1_024
 
 /** The wire carries positions in these lists. */
 const STEPS = ['fence', 'reconcile', 'release', 'fence-if-unused', 'notice', 'tallies', 'is-played'] as const
-const STATUSES = ['done', 'busy', 'unverifiable', 'in-use'] as const
+const STATUSES = ['done', 'busy', 'unverifiable', 'in-use', 'overtaken'] as const
 /** The wire has no status for 'unfenced'. Every version sends it as 'busy' with exactly this detail. */
 const UNFENCED_DETAIL = 'the save has been opened there since this login began'
 
@@ -45,20 +45,27 @@ export type HandoverAnswer = (Done & { readonly awaited: readonly WritePosition[
 
 export const DONE = { status: 'done', corrections: [], hasMore: false, awaited: [], undone: [] } as const
 
-export function encodeRequest({ holder, mark, offset, step }: HandoverRequest): Uint8Array {
+export function encodeRequest(request: HandoverRequest): Uint8Array {
+  const { holder } = request
   const recall = holder ? [holder.client, holder.instance] : []
-  return encodeMessage([MessageType.saveRequest, STEPS.indexOf(step), mark.text, offset, ...recall])
+  return encodeMessage([MessageType.saveRequest, ...requestToWire(request), ...recall])
+}
+
+/** A fence has no pages, so its login's age stands in place of the offset. A server of 1.0.0 sends 0 there, and ignores what it gets. */
+function requestToWire({ loginAgeMs, mark, offset, step }: HandoverRequest): WireValue[] {
+  return [STEPS.indexOf(step), mark.text, loginAgeMs ?? offset]
 }
 
 /** An answer repeats its request in place of an id, since an answer to an earlier attempt at the request is just as good. */
-export function encodeAnswer({ mark, offset, step }: HandoverRequest, answer: HandoverAnswer): Uint8Array {
-  const head = [MessageType.saveAnswer, STEPS.indexOf(step), mark.text, offset] as const
+export function encodeAnswer(request: HandoverRequest, answer: HandoverAnswer): Uint8Array {
+  const head = [MessageType.saveAnswer, ...requestToWire(request)] as const
   return encodeMessage([...head, ...answerToWire(answer)], MAX_PARTED_BYTES)
 }
 
 function answerToWire(answer: HandoverAnswer): WireValue[] {
   if (answer.status === 'unfenced') return answerToWire({ status: 'busy', detail: UNFENCED_DETAIL })
   const status = STATUSES.indexOf(answer.status)
+  if (answer.status === 'overtaken') return [status, '']
   if (answer.status !== 'done') {
     const detail = answer.detail.slice(0, MAX_DETAIL_LENGTH).replace(/\p{Surrogate}/gu, '?')
     const isFlagged = answer.status === 'unverifiable' ? answer.isOutdated : answer.isLent
@@ -77,7 +84,9 @@ export function requestFromTuple(tuple: WireTuple): HandoverRequest {
   const mark = parseSaveMark(expectString(fields[2], MAX_SAVE_MARK_LENGTH, 'save.mark'))
   if (!mark) throw new FrameError('save.mark: not the mark of a save')
   const step = STEPS[expectUint(fields[1], 'save.step', STEPS.length - 1)]!
-  const request = { step, mark, offset: expectUint(fields[3], 'save.offset') }
+  const offset = expectUint(fields[3], 'save.offset')
+  const request =
+    step === 'fence' && offset > 0 ? { step, mark, offset: 0, loginAgeMs: offset } : { step, mark, offset }
   if (fields[0] !== MessageType.saveRequest || fields[4] === undefined) return request
   const client = expectString(fields[4], MAX_CLIENT_NAME_LENGTH, 'save.client')
   const instance = expectString(fields[5], MAX_INSTANCE_LENGTH, 'save.instance')
@@ -88,6 +97,7 @@ export function requestFromTuple(tuple: WireTuple): HandoverRequest {
 export function answerFromTuple(tuple: WireTuple): HandoverAnswer {
   const fields = expectTuple(tuple, 6, 'save_answer')
   const status = STATUSES[expectUint(fields[4], 'save_answer.status', STATUSES.length - 1)]!
+  if (status === 'overtaken') return { status, loginAgeMs: expectUint(fields[3], 'save_answer.login_age') }
   if (status !== 'done') {
     const detail = expectString(fields[5], MAX_DETAIL_LENGTH, 'save_answer.detail')
     if (status === 'unverifiable' && fields[6] === true) return { status, detail, isOutdated: true }

@@ -24,6 +24,7 @@ import { Decisions } from '../../items/checkpoints/decisions.js'
 import { releaseIds, undoToMark } from '../../items/checkpoints/undo-to-mark.js'
 import { isUndecided } from '../../state/partition/provisional.js'
 import type { Done, HandoverRequest } from '../core/handover.js'
+import { judgeRival, type Precedence } from '../core/login-order.js'
 import { busy, judgeMark, judgeScope, UNDOING } from '../core/owner-rules.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { CONFIRMED_POSITION, isClaimable, isFenced, isOfSession, type SaveMark } from '../core/save-mark.js'
@@ -47,6 +48,11 @@ export interface LocalSession {
   readonly isInUse: boolean
   /** Whether the library has opened the session for an offline player, through the `open` that the game has lent it. */
   readonly isLent: boolean
+  readonly precedence: Precedence
+  /** How long ago its login began. */
+  readonly ageMs: number
+  /** Whether its login has yet to get the save. */
+  readonly isLoading: boolean
   /** Why the session still blocks its scope, as a clause for an error message. */
   readonly busyReason: string
   /** Closes the session, if it is open, because `server` is opening the same scope. */
@@ -81,6 +87,12 @@ export class SaveOwner {
 
   isReconciling(scope: string): boolean {
     return this.running.has(scope)
+  }
+
+  /** The age in whole milliseconds of the login that is loading this save here, if there is one. */
+  ageOfLogin(scope: string): number | undefined {
+    const session = this.sessionOf(scope)
+    return session?.isLoading ? Math.floor(session.ageMs) : undefined
   }
 
   noteStalled(scope: string): void {
@@ -182,8 +194,7 @@ export class SaveOwner {
         return this.isInUse(scope, asker) && !this.sessionOf(scope)?.isLent ? IN_USE : DONE
       if (request.step === 'fence-if-unused' && this.isInUse(scope, asker))
         return this.sessionOf(scope)?.isLent ? { ...IN_USE, isLent: true } : IN_USE
-      if (request.step === 'fence' || request.step === 'fence-if-unused')
-        return this.fence(request.mark, asker)
+      if (request.step === 'fence' || request.step === 'fence-if-unused') return this.fence(request, asker)
       this.parts.host.requireWritable()
       if (request.step === 'release') return this.release(request.mark)
       return this.reconcile(request, asker)
@@ -246,12 +257,15 @@ export class SaveOwner {
     )
   }
 
-  private fence(save: SaveMark, asker: string): HandoverAnswer {
+  private fence({ loginAgeMs = 0, mark: save }: HandoverRequest, asker: string): HandoverAnswer {
     const { checkpoint } = save
     const newest = this.parts.log.newestMark(checkpoint.scope)
     if (newest) this.fencedBy.set(newest, (this.fencedBy.get(newest) ?? new Set<string>()).add(asker))
     const session = this.sessionOf(checkpoint.scope)
     if (!session || !isOfSession(save, session.id)) return DONE
+    const verdict = judgeRival(session.precedence, session.ageMs < loginAgeMs)
+    if (verdict === 'give-up') return { status: 'overtaken', loginAgeMs }
+    if (verdict === 'wait') return busy('a later login is opening the save there')
     session.closeForLogin(asker)
     return busy(session.busyReason)
   }

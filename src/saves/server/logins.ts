@@ -9,6 +9,7 @@ import {
 import { eitherSignal } from '../../base/util/abort.js'
 import { pause } from '../../base/util/deadline.js'
 import { type CheckpointScope, scopeKey } from '../../durable/checkpoints/scope.js'
+import { judgeRival, type LoginStart, overtakenError } from '../core/login-order.js'
 import type { SaveMark } from '../core/save-mark.js'
 import { protectionsOfOptions, type SessionProtections } from '../core/session-protections.js'
 import type { SaveGroups } from '../groups/save-groups.js'
@@ -29,9 +30,11 @@ import { SickDisk } from './sick-disk.js'
 const POLL_MS = 10
 /** The interval at which a login looks whether this start has reached a majority. */
 const MAJORITY_POLL_MS = 50
+/** How often a login starts over, each time with a new timeout, because another has stored the save first. */
+const MAX_RESTARTS = 3
 
 /**
- * Admits the logins of players and chunks, one at a time for each save, and remembers what they have shown of the game.
+ * Admits the logins of players and chunks, one at a time for each save, of which the newest prevails. It remembers what they have shown of the game.
  * `../session/session-login.ts` loads the save, and `../saves.ts` explains the terms.
  */
 export class Logins {
@@ -45,6 +48,7 @@ export class Logins {
   private readonly outage: SaveOutage | undefined
   private readonly sickDisk: SickDisk
   private loginsAwaitingMajority = 0
+  private loginsBegun = 0
   private hasWarnedOfMemory = false
 
   constructor(
@@ -63,6 +67,7 @@ export class Logins {
   async open<State>(scope: CheckpointScope, options: SessionOptions<State>): Promise<SaveSession> {
     const { lent, stop } = this.saves
     const key = scopeKey(scope)
+    const start = { atMs: this.parts.host.environment.clock.monotonicMs(), number: this.loginsBegun++ }
     const checked = lent.complete(key, checkSaveOptions(scope, options))
     if (this.parts.heldByLasting && checked.takeOverAfterMs === undefined)
       throw new DisposableError(
@@ -79,7 +84,7 @@ export class Logins {
     try {
       if (!this.parts.hasMetMesh()) await this.parts.awaitFirstLink(signal)
       if (this.parts.awaitsStrongKeys()) await this.awaitStrongKeys(key, checked.timeoutMs, signal)
-      return await this.openInTurn(key, { ...checked, signal })
+      return await this.openInTurn(key, { ...checked, signal }, start)
     } catch (error) {
       if (!checked.isLent) this.parts.host.playerCounts.loginFailed(scope, error)
       const isStopped = error instanceof AbortedError && !checked.signal?.aborted && signal.aborted
@@ -120,23 +125,39 @@ export class Logins {
     }
   }
 
-  /** Waits for the end of an earlier session of the scope on this server. */
-  private async openInTurn(key: string, options: CheckedSaveOptions): Promise<SaveSession> {
+  /** Waits for the end of an earlier session of the scope on this server, and starts over if a login elsewhere stores the save first. */
+  private async openInTurn(
+    key: string,
+    options: CheckedSaveOptions,
+    start: LoginStart,
+  ): Promise<SaveSession> {
     const { host, moveGate, serverId } = this.parts
     const { clock, scheduler } = host.environment
     let untilMs = clock.monotonicMs() + options.timeoutMs
     const lentUntilMs = clock.monotonicMs() + options.callbackTimeoutMs
-    for (;;) {
+    for (let restarts = 0; ; ) {
       if (moveGate.isClosing) untilMs += await moveGate.whenOpen(options.signal)
       requireNotAborted(options.signal, key)
       host.requireWritable()
       this.parts.requireAccepted()
       this.parts.disk.requireNotAside()
       const earlier = this.saves.sessions.all.get(key)
-      if (!earlier && !this.owner.isReconciling(key)) return this.start(key, options, untilMs)
+      if (!earlier && !this.owner.isReconciling(key)) {
+        const session = await this.attempt(key, options, start, {
+          untilMs,
+          isLast: restarts === MAX_RESTARTS,
+        })
+        if (session) return session
+        restarts += 1
+        // A login that is out of time would end the other session, and then fail too.
+        untilMs = clock.monotonicMs() + options.timeoutMs
+        continue
+      }
       const refusesIfInUse = options.ifOffline || (options.refuseOnline && !earlier?.isLent)
       if (refusesIfInUse && earlier?.isInUse) throw new SaveInUseError(key, serverId)
-      if (!options.isLent) earlier?.closeForLogin(serverId)
+      const verdict = earlier && judgeRival(earlier.precedence, earlier.start.number > start.number)
+      if (verdict === 'give-up') throw overtakenError(key, serverId)
+      if (verdict === 'end-it' && !options.isLent) earlier?.closeForLogin(serverId)
       // The timeout is suspended while a lent session writes, for up to `callbackTimeoutMs`, since the player has not
       // caused that session.
       if (earlier?.isLent && !options.ifOffline && clock.monotonicMs() < lentUntilMs)
@@ -150,13 +171,19 @@ export class Logins {
     }
   }
 
-  private async start(key: string, options: CheckedSaveOptions, untilMs: number): Promise<SaveSession> {
+  /** Resolves with undefined if the login has to start over. The store knows nothing of ages, so its choice of two logins is not the last word. */
+  private async attempt(
+    key: string,
+    options: CheckedSaveOptions,
+    start: LoginStart,
+    { isLast, untilMs }: { readonly untilMs: number; readonly isLast: boolean },
+  ): Promise<SaveSession | undefined> {
     const { insertionRelease, reconciler, sessions, stop } = this.saves
     if (sessions.all.size >= MAX_SESSIONS)
       throw new OverloadedError(
         `${MAX_SESSIONS} save sessions are open; close those of players who have left`,
       )
-    const driver: SessionDriver = new SessionDriver(this.parts, this.channel, key, options, {
+    const driver: SessionDriver = new SessionDriver(this.parts, this.channel, key, options, start, {
       stopped: stop.signals.stopped,
       ended: () => {
         if (driver.writer.saved) reconciler.ended(key, options)
@@ -182,6 +209,7 @@ export class Logins {
       this.failingLoads.succeeded(kind)
       insertionRelease.loaded(key)
     } catch (error) {
+      if (driver.mayStartOver && !isLast) return undefined
       if (!options.isLent && !options.signal?.aborted) {
         this.failingLoads.failed(kind, error)
         insertionRelease.loadFailed(key, error)

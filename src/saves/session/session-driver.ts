@@ -21,6 +21,7 @@ import type { Urgency } from '../../durable/checkpoints/core/insertions-view.js'
 import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scope.js'
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
+import type { LoginStart, Precedence } from '../core/login-order.js'
 import type { LostInsertion, SaveDebt } from '../core/save-envelope.js'
 import { type SaveMark, SESSION_ID_BYTES, sessionId } from '../core/save-mark.js'
 import { policyOf, type SavePolicy } from '../core/save-policy.js'
@@ -119,6 +120,8 @@ export class SessionDriver
   private change: { closed?: Error } | undefined
   /** Whether another login has asked for the save. */
   isWanted = false
+  /** Set if another login has stored the save ahead of this one, and the game allows this one to load it again. */
+  mayStartOver = false
   private readonly scopesOfRuns = new Set<CheckpointScope>()
   private runsOnStack = 0
   /**
@@ -134,6 +137,7 @@ export class SessionDriver
     private readonly channel: HandoverChannel,
     readonly key: string,
     readonly options: CheckedSaveOptions,
+    readonly start: LoginStart,
     private readonly events: SessionEvents,
   ) {
     const { random, scheduler } = parts.host.environment
@@ -184,6 +188,19 @@ export class SessionDriver
     // The game will never get the session of a login that it has given up.
     const isAbandoned = this.play === 'loading' && !this.isLent && this.options.signal?.aborted === true
     return (this.isOpening || this.isOpen) && !isAbandoned
+  }
+
+  get isLoading(): boolean {
+    return this.state === 'loading'
+  }
+
+  get precedence(): Precedence {
+    if (!this.isInUse || this.options.ifOffline) return 'none'
+    return this.play === 'playing' ? 'playing' : 'logging-in'
+  }
+
+  get ageMs(): number {
+    return this.parts.host.environment.clock.monotonicMs() - this.start.atMs
   }
 
   get isLent(): boolean {
@@ -510,6 +527,10 @@ export class SessionDriver
       this.step('claim-lost')
       return new SaveOwnerUnavailableError({ ...facts, mark: by.text }, 'busy', 'it keeps writing the save')
     }
+    // A game's own `apply` is called only once, whereas a described state is built anew by each.
+    const mayApplyAgain = this.state === 'claiming' || this.options.isDescribed === true
+    this.mayStartOver =
+      this.isOpening && mayApplyAgain && !this.options.refusesPlayed && !this.options.ifOffline
     const error =
       this.isOpening && this.options.refusesPlayed
         ? new SaveInUseError(this.key, by.owner)
