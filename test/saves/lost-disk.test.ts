@@ -2,11 +2,12 @@
 
 import t, { type Test } from 'tap'
 import { slotsIn, tagOf, talliesFromWire, tallyToWire } from '../../src/durable/checkpoints/tally-cells.js'
-import type { MeshNode } from '../../src/index.js'
+import type { MeshNode, SaveReconciliation } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import { afterReply, nextRequest, type PendingHandover } from '../../src/saves/core/handover.js'
 import { lostInsertionsField, lostInsertionsOf } from '../../src/saves/core/save-envelope.js'
 import { TestMesh } from '../../src/testing.js'
+import { findingsOf } from '../findings.js'
 import { gameOf, type Json, move } from '../game-api/virtual-game.js'
 
 const GEM = 'minecraft:gem'
@@ -62,6 +63,13 @@ async function network(t: Test, kind: 'game' | 'disposable' = 'game') {
   return { mesh, until, keeper, next, lost, destroy, retire, replace, vault }
 }
 
+/** The commands by which `doctor` advises to refund payments. */
+function refundsOn(node: MeshNode): string[] {
+  return findingsOf(node, 'saves').flatMap(
+    ({ message }) => message.match(/silo-mesh saves give [^`]*/g) ?? [],
+  )
+}
+
 for (const [kind, ending] of [
   ['game', 'retire'],
   ['game', 'replace'],
@@ -80,12 +88,21 @@ for (const [kind, ending] of [
     destroy()
 
     const server = await world[ending]()
+    const told: string[] = []
+    const onReconciled = ({ corrections }: SaveReconciliation) =>
+      told.push(...corrections.map(({ amount, item, storage }) => `${amount} ${item} ${storage}`))
     for (const login of ['first', 'second']) {
-      const ann = await until(server.logIn('ann'))
+      const ann = await until(server.logIn('ann', { onReconciled }))
       t.same(ann.state.bag, { [GEM]: 60, [ORE]: 7 }, login)
       await until(ann.session.close())
     }
     t.same([vault(GEM), vault(ORE)], [40n, 93n])
+    t.same(told, [`7 ${ORE} vault`, `-30 ${GEM} vault`])
+    t.same(
+      refundsOn(server.node),
+      [`silo-mesh saves give ${GEM} 30 --player ann --from vault`],
+      'the insertion may have been a payment',
+    )
   })
 
 for (const ending of ['retire', 'replace'] as const)
@@ -120,7 +137,9 @@ t.test('moves that begin together share a slot, and each of them is corrected', 
   t.same(slots.map(({ tallies }) => tallies.length).sort(), [1, 16, 4])
   destroy()
 
-  const { chest } = (await until((await retire()).loadChunk('farm'))).state
+  const next = await retire()
+  const { chest } = (await until(next.loadChunk('farm'))).state
+  t.same(refundsOn(next.node), [], 'machines pay for nothing')
   t.same([chest[GEM], ...kinds.map((item) => chest[item])], [97, 4, 0, ...Array(18).fill(4)])
 })
 

@@ -22,6 +22,7 @@ import {
   type HandoverAnswer,
   requestFromTuple,
 } from './handover-messages.js'
+import { KeptPayments } from './kept-payments.js'
 import { LostLogs } from './lost-logs.js'
 import type { SaveOwner } from './save-owner.js'
 
@@ -38,12 +39,14 @@ export class HandoverChannel {
   readonly notices: LentNotices
   private readonly requests: PeerRequests<HandoverAnswer>
   private readonly lostLogs: LostLogs
+  private readonly keptPayments: KeptPayments
 
   constructor(
     private readonly parts: SaveParts,
     private readonly owner: SaveOwner,
   ) {
     this.requests = new PeerRequests(parts.host.environment.scheduler)
+    this.keptPayments = new KeptPayments(parts)
     this.notices = new LentNotices(parts, this)
     this.lostLogs = new LostLogs(parts, (server, request) => this.send(server, request, {}))
   }
@@ -73,7 +76,9 @@ export class HandoverChannel {
       return afterReply(handover, { status: 'busy', detail })
     }
     freedIds.inherit(checkpoint.scope, answer.awaited)
-    return afterReply(handover, answer)
+    const next = afterReply(handover, answer)
+    this.keptPayments.note(next)
+    return next
   }
 
   /** The fence of a carried mark has no age, since the session that it ends has lost the save already. */
@@ -96,6 +101,7 @@ export class HandoverChannel {
   /** Resolves with undefined if the owner is not linked, does not answer in time, or the signal fires. */
   async ask(request: HandoverRequest, limit: Partial<Limit> = {}): Promise<HandoverAnswer | undefined> {
     const { serverId } = this.parts
+    if (request.step === 'release') this.keptPayments.stored(request.mark)
     if (request.mark.owner === serverId) return this.answer(request, serverId)
     if (request.step === 'release') this.lostLogs.released(request.mark)
     return this.send(request.mark.owner, request, limit)
