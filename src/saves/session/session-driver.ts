@@ -515,7 +515,8 @@ export class SessionDriver
           ? 'another server has carried the save over to another store'
           : 'the save has been deleted or replaced, and its last write may not have been stored before that',
       )
-      if (replacement.kind === 'unknown') this.parts.outdated.report({ scope: this.key }, error.message)
+      if (replacement.kind === 'unknown')
+        this.parts.outdated.reportLoss('outdated', { scope: this.key }, error.message)
       this.end(error)
       return error
     }
