@@ -424,7 +424,7 @@ export const EXPECTED = {
     U18: 'must occur',
     U21: 'must occur',
     U22: 'must occur',
-    U23: 'must occur',
+    U24: 'must occur',
     U7: 'must occur',
     U8: 'must occur',
     U9: 'must occur',

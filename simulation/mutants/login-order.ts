@@ -8,7 +8,7 @@ interface Internals {
   attempt(key: string, options: object, start: object, limits: object): Promise<unknown>
 }
 
-const common = { invariant: 'U23', workload: 'logins', withinSeeds: 20 } as const
+const common = { invariant: 'U24', workload: 'logins', withinSeeds: 20 } as const
 
 /** Logins of which an older one prevails. */
 export const loginOrderMutants: readonly Mutant[] = [

@@ -1,4 +1,4 @@
-// Of overlapping logins, the newest wins (U23).
+// Of overlapping logins, the newest wins (U24).
 
 import t, { type Test } from 'tap'
 import { decodeTuple } from '../../src/base/codec/safe-cbor.js'

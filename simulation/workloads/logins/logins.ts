@@ -27,7 +27,7 @@ const finishers = new WeakMap<Run, () => void>()
 /**
  * Players log in and out in quick succession, so that most logins claim their save (U21). Logins race, are refused and aborted, and meet
  * crashes. The database delays statements, loses answers and fails over. The healed mesh then stages the situations in which a login
- * must read instead, and overlapping logins, of which the newest must win (U23).
+ * must read instead, and overlapping logins, of which the newest must win (U24).
  */
 export const logins: Workload = {
   name: 'logins',

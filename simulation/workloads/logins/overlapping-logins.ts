@@ -18,7 +18,7 @@ const DATABASE_MS = [5, 500, 900] as const
 const TIMEOUT_MS = 30_000
 const POLL_MS = 200
 
-/** Each player logs in several times on random servers. Only the last of those sessions may remain (U23). */
+/** Each player logs in several times on random servers. Only the last of those sessions may remain (U24). */
 export async function logInOverlapping(run: Run, random: SeededRandom): Promise<void> {
   const servers = run.members.filter(({ node }) => node)
   await Promise.all(servers.map((server) => on(run, server, (node) => warmUp(node, server.name))))
@@ -49,14 +49,14 @@ async function race(
   )
   const last = places.at(-1)!
   const newest = outcomes.pop()!
-  run.checked('U23')
+  run.checked('U24')
   if (newest.status === 'rejected')
-    return run.fail('U23', `the newest login of ${name} fails: ${textOf(newest.reason)}`, last.number)
+    return run.fail('U24', `the newest login of ${name} fails: ${textOf(newest.reason)}`, last.number)
   const { signal } = newest.value
   if (signal.aborted)
-    return run.fail('U23', `an older login of ${name} ends the newest: ${textOf(signal.reason)}`, last.number)
+    return run.fail('U24', `an older login of ${name} ends the newest: ${textOf(signal.reason)}`, last.number)
   if (outcomes.some((older) => older.status === 'fulfilled' && !older.value.signal.aborted))
-    run.fail('U23', `an older session of ${name} goes on beside the newest`, last.number)
+    run.fail('U24', `an older session of ${name} goes on beside the newest`, last.number)
   await on(run, last, () => newest.value.close())
 }
 

@@ -1,5 +1,5 @@
 /**
- * Decides which of two overlapping logins of one save prevails (invariant U23). Servers compare how long ago each began, so no
+ * Decides which of two overlapping logins of one save prevails (invariant U24). Servers compare how long ago each began, so no
  * wall clock matters. An age has grown by the time its request arrives, so a login may pass for newer than it is, but never for older.
  */
 
