@@ -47,7 +47,7 @@ export class KeptPayments {
   }
 
   private refundOf(scope: string, { amount, item, storage, world }: SaveCorrection): string {
-    const place = `--from ${shellWord(storage)}${world === undefined ? '' : ` --world ${shellWord(world)}`}`
-    return `\`silo-mesh saves give ${shellWord(item)} ${-amount} ${flagOfScope(scope)} ${place}\``
+    const source = shellWord(storage) + (world === undefined ? '' : ` --world ${shellWord(world)}`)
+    return `\`silo-mesh saves give ${shellWord(item)} ${-amount} ${flagOfScope(scope)} --from ${source}\``
   }
 }
