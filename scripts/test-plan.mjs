@@ -71,6 +71,7 @@ const GATE = [
   'items/keepers/preload-on-take',
   'saves/decisions',
   'saves/failing-store',
+  'saves/failover',
   'saves/groups/',
   'saves/handover',
   'saves/idle-cost',

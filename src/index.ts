@@ -372,7 +372,12 @@ export type {
   SaveStoreOptions,
   SwappingStore,
 } from './save-stores/save-stores.js'
-export type { InventoryChange, SaveCorrection, SaveReconciliation } from './saves/core/save-correction.js'
+export type {
+  InventoryChange,
+  SaveCorrection,
+  SaveReconciliation,
+  UncorrectedMove,
+} from './saves/core/save-correction.js'
 export type { SaveDebt, SaveEnvelope } from './saves/core/save-envelope.js'
 export type {
   ItemCounts,

@@ -67,6 +67,8 @@ export const EXPECTED = {
     storeAnswer: 'must occur',
     depositCheck: 'must occur',
     depositAnswer: 'must occur',
+    witness: 'must occur',
+    witnessAnswer: 'must occur',
     patience: 'must occur',
     routed: 'must occur',
     holdings: 'must occur',

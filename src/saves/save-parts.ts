@@ -13,6 +13,7 @@ import type { Storage } from '../items/storage/storage.js'
 import type { PeerLink } from '../mesh/gossip/core/peer.js'
 import type { Partition } from '../state/partition/partition.js'
 import type { ProvisionalWithdrawal } from '../state/partition/provisional.js'
+import type { Witnesses } from './copies/witnesses.js'
 import type { Membership } from './core/handover.js'
 import type { Acceptances } from './handover/acceptances.js'
 import type { FreedIds } from './handover/freed-ids.js'
@@ -62,6 +63,7 @@ export interface SaveParts extends CheckpointParts {
   readonly admission: StoreAdmission
   readonly outdated: OutdatedSaves
   readonly numbers: SaveNumbers
+  readonly witnesses: Witnesses
   readonly owners: OwnerWatch
   readonly games: RemoteGames
   readonly pendingLogouts: PendingLogouts
@@ -89,6 +91,8 @@ export interface SaveParts extends CheckpointParts {
   readonly linkTo: (server: string) => PeerLink | undefined
   /** The other servers that seem to be running. */
   readonly heardServers: () => readonly string[]
+  /** The members that run an earlier release than this one. */
+  readonly serversBefore: (release: string) => readonly string[]
   /** @throws LinkRefusedError while the mesh refuses this server */
   readonly requireAccepted: () => void
   /**

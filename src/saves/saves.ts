@@ -6,6 +6,7 @@
  * the library opens for an offline player, through a function of the game.
  */
 
+import { MessageType } from '../base/codec/message-type.js'
 import type { WireTuple } from '../base/codec/wire-value.js'
 import { InvalidArgumentError } from '../base/model/errors.js'
 import { firstFew } from '../base/util/first-few.js'
@@ -251,9 +252,11 @@ export class Saves {
     if (scope !== undefined) this.sessions.all.get(scopeKeys(scope)[0]!)?.collectCompensations()
   }
 
-  /** @internal Handles a handover message from another server. @throws FrameError */
+  /** @internal Handles a message of a handover or of a witness from another server. @throws FrameError */
   receive(server: string, type: number, tuple: WireTuple): void {
-    this.#channel.receive(server, type, tuple)
+    const isOfWitness = type === MessageType.witness || type === MessageType.witnessAnswer
+    if (isOfWitness) this.#parts.witnesses.receive(server, type, tuple)
+    else this.#channel.receive(server, type, tuple)
   }
 
   /**

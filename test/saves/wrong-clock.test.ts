@@ -241,6 +241,9 @@ for (const [wrong, days] of [
     await visit(0, 'ann')
     const outdated = (await mesh.passUntil(store.read()))!
     await visit(1, 'ann')
+    // The loss of one short session would pass for a failover.
+    await mesh.pass(10_000)
+    await visit(1, 'ann')
     const replaces = (await mesh.passUntil(store.read()))!.mark
     await mesh.passUntil(store.write({ state: outdated.state, mark: outdated.mark! }, { replaces }))
     await t.rejects(visit(2, 'ann'), { code: 'SAVE_UNVERIFIABLE', message: /outdated copy/ })

@@ -69,7 +69,7 @@ export interface ProbeEvents {
   startupGraceOver: { readonly graceMs: number }
   /** A save that lacks an insertion is being reconciled. What is not undone of it becomes a correction. */
   insertionReconciled: { readonly scope: string; readonly isUndone: boolean }
-  /** An engine's outdated save gets its corrections. `left` sums the deposits that it does not hold, less the takes that it lacks. */
+  /** An outdated save gets its corrections. `left` sums the deposits that it does not hold, less the takes that it lacks. */
   outdatedSaveCorrected: { readonly scope: string; readonly left: bigint }
 
   /**

@@ -8,6 +8,7 @@ import { ScopeLineReader } from '../../desk/scope-lines.js'
 import { MoveTallies } from '../../durable/checkpoints/move-tallies.js'
 import type { CheckpointParts } from '../../items/checkpoints/checkpoint-parts.js'
 import { Checkpoints } from '../../items/checkpoints/checkpoints.js'
+import { Witnesses } from '../../saves/copies/witnesses.js'
 import { Acceptances } from '../../saves/handover/acceptances.js'
 import { FreedIds } from '../../saves/handover/freed-ids.js'
 import { OutdatedSaves } from '../../saves/handover/outdated-saves.js'
@@ -92,6 +93,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     startTimes: () => view.otherServers().map((server) => directory.get(server)?.startedMs ?? 0),
   })
   const acceptances = new Acceptances(registry.parts.store, { ...parts, checkedClock }, config.logger)
+  const numbers = new SaveNumbers({ ...parts, checkedClock, logger: config.logger })
+  const linkTo = (server: string) => gossip.linkTo(server)
   const { disposable } = core
   const heardServers = () => view.otherServers().filter((server) => view.isHeard(server))
   const isRejoining = watchRejoining(
@@ -150,7 +153,14 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     acceptances,
     ...storeParts(core),
     outdated: new OutdatedSaves({ ...parts, acceptances, alert }, core.losses),
-    numbers: new SaveNumbers({ ...parts, checkedClock, logger: config.logger }),
+    numbers,
+    witnesses: new Witnesses({
+      ...parts,
+      instanceId: links.instanceId,
+      linkTo,
+      logger: config.logger,
+      numbers,
+    }),
     owners: new OwnerWatch({
       clock,
       // The failure detector allows for a stall of this server, which the time since a heartbeat includes.
@@ -163,8 +173,9 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     instanceId: links.instanceId,
     askToBeWatched: () => links.processes.askToBeWatched(),
     freedIds: new FreedIds(parts),
-    linkTo: (server) => gossip.linkTo(server),
+    linkTo,
     heardServers,
+    serversBefore: (release) => view.membersBefore(release),
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)
       const hasPeer = [...gossip.replicator.peers.keys()].some((server) => view.isKnown(server, name))

@@ -8,7 +8,7 @@
  */
 
 import { assertInvariant } from '../../base/model/errors.js'
-import type { SaveCorrection } from './save-correction.js'
+import type { SaveCorrection, UncorrectedMove } from './save-correction.js'
 import type { SaveMark } from './save-mark.js'
 
 /** A running game in another process, by the name and the instance under which it sends its requests. */
@@ -96,6 +96,8 @@ export type FinishedHandover =
       readonly undone: readonly SaveCorrection[]
       /** The owner had lost its undo log, so it has undone nothing. */
       readonly isTallied?: true
+      /** Set if the corrections come from the ledgers, because a failover has lost the later saves. */
+      readonly uncorrected?: readonly UncorrectedMove[]
     }
   /** The moves that followed the mark can never be determined. */
   | {

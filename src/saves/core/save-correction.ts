@@ -14,6 +14,12 @@ export interface SaveCorrection {
   readonly world: string | undefined
 }
 
+/** A correction that an outdated save did not get: a take that it lacks, or if `amount` is negative, an insertion that it cannot pay. */
+export interface UncorrectedMove extends SaveCorrection {
+  /** The command with which an operator reverses the move in its storage. */
+  readonly command: string
+}
+
 /** What became of the moves that followed a save on the server which wrote it. See `SessionOptions.onReconciled`. */
 export interface SaveReconciliation {
   /** The server that wrote the save. */
@@ -31,6 +37,11 @@ export interface SaveReconciliation {
   readonly undone: readonly SaveCorrection[]
   /** The changes that were made to the inventory, or became debts, for moves that could not be undone. */
   readonly corrections: readonly SaveCorrection[]
+  /**
+   * Only after a failover of the store, which has lost the later saves: the moves that neither the storages nor the inventory have
+   * made up for. `doctor` lists them too, so return them in only one way.
+   */
+  readonly uncorrected?: readonly UncorrectedMove[]
 }
 
 /** Items that a session has put into a container or taken out of it. See `SessionOptions.onInventoryChanged`. */

@@ -11,6 +11,7 @@ import type { SaveParts } from '../save-parts.js'
 import { alertOfDropped, HandoverPauses, handOverCarried } from './carried-handover.js'
 import type { HandoverChannel } from './handover-channel.js'
 import type { LoadedSave } from './save-loader.js'
+import { reportTakenBack } from './take-back.js'
 
 /** How long a login or a take waits for the owners of carried marks that are linked again. */
 const LOGIN_WAIT_MS = 500
@@ -64,6 +65,11 @@ export class InheritedMarks {
     this.carried = carried
     this.unsaved = [returned, handover].filter((outcome) => outcome !== undefined)
     this.lostInsertions = [...lostInsertionsOf(state), ...this.unsaved.flatMap(insertionsOf)]
+  }
+
+  /** Adds an outcome that has entered the live state during the login. */
+  corrected(outcome: FinishedHandover): void {
+    this.unsaved = [...this.unsaved, outcome]
   }
 
   /**
@@ -159,9 +165,16 @@ export class InheritedMarks {
   private announce(outcome: FinishedHandover): void {
     const serverId = outcome.mark.owner
     if (outcome.state === 'reconciled') {
-      const { corrections, undone } = outcome
-      if (corrections.length + undone.length > 0)
-        this.report({ serverId, outcome: 'reconciled', undone, corrections })
+      const { corrections, uncorrected, undone } = outcome
+      if (uncorrected) reportTakenBack(this.parts, this.session.key, { corrections, uncorrected })
+      if (corrections.length + undone.length + (uncorrected?.length ?? 0) > 0)
+        this.report({
+          serverId,
+          outcome: 'reconciled',
+          undone,
+          corrections,
+          ...(uncorrected && { uncorrected }),
+        })
       return
     }
     if (outcome.isOutdated) this.parts.outdated.loaded(outcome.mark)

@@ -40,6 +40,7 @@ import { untilTakeOver } from '../core/take-over.js'
 import type { CheckedSaveOptions, StoredSave } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import type { GameCallbacks, SwapMark } from '../session/game-callbacks.js'
+import type { LostMoves } from './failover-check.js'
 import type { HandoverChannel } from './handover-channel.js'
 import { needsPeer } from './needs-peer.js'
 
@@ -58,6 +59,8 @@ export interface LoadedSave {
   /** The marks that the next save has to carry, which include `mark` in a take-over. */
   readonly carried: readonly SaveMark[]
   readonly isTakeOver: boolean
+  /** Set if the save is outdated because a failover has lost the later ones. */
+  readonly lost?: LostMoves
 }
 
 export interface LoadingGame
@@ -115,7 +118,7 @@ export class SaveLoader {
   /** @throws as `Saves.open` */
   async load(): Promise<LoadedSave> {
     const { serverId } = this.parts
-    const { acceptsRetired, ifOffline, refusesPlayed, takeOverAfterMs } = this.options
+    const { acceptsRetired, ifOffline, takeOverAfterMs } = this.options
     let handover: Handover | undefined
     let returned: Handover | undefined
     for (;;) {
@@ -133,11 +136,7 @@ export class SaveLoader {
         usesTakeOver && !ifOffline && mark?.owner !== serverId && carried.length < MAX_CARRIED_MARKS
       const isTakeOver = mayTakeOver && mark?.isClean === false && this.shouldTakeOver(mark)
 
-      handover = continueOrRestart(
-        handover,
-        mark?.isClean || isTakeOver ? undefined : mark,
-        ifOffline || refusesPlayed ? 'fence-if-unused' : 'fence',
-      )
+      handover = continueOrRestart(handover, mark?.isClean || isTakeOver ? undefined : mark, this.firstStep)
       if (handover && isPending(handover)) {
         if (!(await this.fenceStore(stored?.state, handover)))
           handover = await this.advance(handover, mayTakeOver)
@@ -162,6 +161,47 @@ export class SaveLoader {
       if (isTakeOver) carried.push(mark)
       return { state: stored?.state, mark, handover, returned, carried, isTakeOver }
     }
+  }
+
+  /** Ends the session of a mark that is not the stored one, and undoes nothing. @throws as `load` */
+  async fence(mark: SaveMark): Promise<void> {
+    let handover: Handover = beginHandover(mark, this.firstStep)
+    while (handover.state === 'fencing') handover = await this.advance(handover, false)
+  }
+
+  /** Has the moves undone that follow such a mark. Call it only once no write of that session can take effect. @throws as `load` */
+  async handOver(mark: SaveMark): Promise<FinishedHandover> {
+    let handover: Handover = beginHandover(mark, this.firstStep)
+    while (isPending(handover)) handover = await this.advance(handover, false)
+    return handover
+  }
+
+  /** Writes the stored save under another mark, and returns false if the store has another save by now. @throws as `load` */
+  async swap(state: unknown, from: SaveMark, to: SaveMark): Promise<boolean> {
+    try {
+      await this.swapInStore(state, from, to)
+      return true
+    } catch (error) {
+      // A store may report a conflict like any other failure, so only a read tells the two apart.
+      if (!(await this.isStored(from))) return false
+      throw error
+    }
+  }
+
+  /** @throws as `load` */
+  async isStored(mark: SaveMark): Promise<boolean> {
+    return (await this.read())?.mark === mark.text
+  }
+
+  private get firstStep(): PendingHandover['firstStep'] {
+    return this.options.ifOffline || this.options.refusesPlayed ? 'fence-if-unused' : 'fence'
+  }
+
+  private swapInStore(state: unknown, from: SaveMark, to: SaveMark): Promise<void> {
+    const { signal = this.game.stopped } = this.options
+    return this.parts.storeLimiter
+      .take(() => this.game.swapMark!(state, from, to, signal), signal)
+      .finally(() => this.requireWanted())
   }
 
   /** @throws SaveUnverifiableError */
@@ -195,20 +235,16 @@ export class SaveLoader {
    * save has to be read again.
    */
   private async fenceStore(state: unknown, { mark, state: step }: PendingHandover): Promise<boolean> {
-    const { swapMark, stopped } = this.game
+    const { swapMark } = this.game
     const swapped = fenced(mark)
     if (!swapMark || step !== 'reconciling' || !isFenced(swapped) || swapped.text === this.provenFence)
       return false
-    const { signal = stopped } = this.options
-    const swapTo = (next: SaveMark) =>
-      this.parts.storeLimiter
-        .take(() => swapMark(state, mark, next, signal), signal)
-        .finally(() => this.requireWanted())
+    const swapTo = (next: SaveMark) => this.swapInStore(state, mark, next)
     try {
       await swapTo(swapped)
     } catch (error) {
       // A store may report a conflict like any other failure, so only a read tells the two apart.
-      if ((await this.read())?.mark !== mark.text) return true
+      if (!(await this.isStored(mark))) return true
       if (!isFenced(mark) || error instanceof SaveCallbackError) throw error
       // Some stores refuse a write that changes nothing. The alternate mark fences the ended session just as well.
       await swapTo(alternateMarkOf(mark))

@@ -8,7 +8,7 @@ const MAX_ENDED = 16_384
 const MAX_SHELVES = 16
 
 /** The place of one save in a store that has many. */
-interface Shelved {
+export interface Shelved {
   readonly id: string
   readonly read: object
   readonly of: (id: string) => SaveStore<unknown>
@@ -24,8 +24,15 @@ export function shelve<Store extends Pick<SaveStore<unknown>, 'read' | 'write'>>
   store: Store,
   { id, of }: Omit<Shelved, 'read'>,
 ): Store {
-  Object.assign(store.write, { [SHELVED]: { id, of, read: store.read } })
+  const shelved = { [SHELVED]: { id, of, read: store.read } }
+  Object.assign(store.write, shelved)
+  Object.assign(store.read, shelved)
   return store
+}
+
+/** The place of the save that this function reads, unless the game has wrapped it. */
+export function shelfOf(read: object): Shelved | undefined {
+  return (read as { [SHELVED]?: Shelved })[SHELVED]
 }
 
 /** What a later session needs of the options of an earlier one. It leaves out the callbacks, which hold the game's state. */

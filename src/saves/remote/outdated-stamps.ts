@@ -4,13 +4,11 @@ import { type MarkFacts, parseMark } from '../../durable/checkpoints/mark.js'
 import type { Mark } from '../../durable/checkpoints/scope-marks.js'
 import {
   type Doubt,
-  describeTakeBack,
   judgeBySession,
   listDoubts,
   type MoveLine,
   type NetMove,
   netMoves,
-  takeBack,
   undoneSince,
 } from '../../items/checkpoints/core/lacked-moves.js'
 import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacked-lines.js'
@@ -20,9 +18,9 @@ import type { DatedSave } from '../core/remote-save.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import { CONFIRMED_POSITION, makeSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { SaveNumber } from '../core/save-number.js'
-import { describeChange } from '../handover/corrections.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { EngineSession } from '../handover/save-numbers.js'
+import { reportTakenBack, takeBackFrom } from '../handover/take-back.js'
 import type { SaveParts } from '../save-parts.js'
 
 const LEARN_NUMBERS_MS = 5_000
@@ -193,17 +191,9 @@ export class OutdatedStamps {
     moves: readonly NetMove[],
     held: ReadonlyMap<string, bigint>,
   ): { readonly corrections: SaveCorrection[]; readonly isExact: boolean } {
-    const { left, taken } = takeBack(moves, held)
-    const { probe } = this.parts.host.environment
-    probe?.outdatedSaveCorrected?.({ scope, left: left.reduce((sum, { amount }) => sum + amount, 0n) })
-    const message = `an outdated save of ${scope} ${describeTakeBack({ left, taken })}`
-    const fields = { scope, left: left.map((move) => ({ ...move, amount: String(move.amount) })) }
-    if (left.length > 0) this.parts.outdated.reportLoss('doubled', fields, message)
-    else if (taken.length > 0) this.parts.logger.warn({ scope }, message)
-    const corrections = taken.map((move) =>
-      describeChange(this.parts, { ...move, amount: -move.amount, by: undefined }),
-    )
-    return { corrections, isExact: left.length === 0 }
+    const takenBack = takeBackFrom(this.parts, scope, moves, held)
+    reportTakenBack(this.parts, scope, takenBack)
+    return { corrections: takenBack.corrections, isExact: takenBack.uncorrected.length === 0 }
   }
 
   /**

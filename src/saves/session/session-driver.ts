@@ -22,6 +22,7 @@ import { type CheckpointScope, scopeOfKey } from '../../durable/checkpoints/scop
 import type { OperationTraits, ScopeGuard } from '../../durable/checkpoints/scope-fence.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import type { LoginStart, Precedence } from '../core/login-order.js'
+import { burdenOf } from '../core/lost-saves.js'
 import type { LostInsertion, SaveDebt } from '../core/save-envelope.js'
 import { type SaveMark, SESSION_ID_BYTES, sessionId } from '../core/save-mark.js'
 import { policyOf, type SavePolicy } from '../core/save-policy.js'
@@ -45,6 +46,7 @@ import type { LocalSession } from '../handover/save-owner.js'
 import { undoByTake } from '../handover/undo-by-take.js'
 import { SessionGate } from '../hold/session-gate.js'
 import { SessionInventory } from '../inventory/session-inventory.js'
+import { shelfOf } from '../offline/lent-stores.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { LastingServerWait } from '../writing/lasting-server-wait.js'
@@ -255,6 +257,7 @@ export class SessionDriver
     if (loaded.mark?.isClean || loaded.mark?.kind === 'embedded') parts.outdated.replaced(loaded.mark)
     // Servers that each have saves of their own may have begun with copies of one.
     const { number } = this.snapshots.notes
+    if (loaded.lost) parts.numbers.record(key, loaded.lost.outnumbering)
     if (options.onlyMeshStore && number) parts.numbers.record(key, number)
     parts.log.fence.lift(key, this)
     this.schedule.start()
@@ -352,12 +355,23 @@ export class SessionDriver
     if (!isOver(this.state)) this.reportOutflow('the node has stopped without a last save')
   }
 
-  stored(save: CapturedSave): void {
+  stored(save: CapturedSave, isInCut: boolean): void {
+    this.noteForWitness(save, isInCut)
     this.captures.stored(save)
     this.failures.stored()
     this.snapshots.confirmed(save)
     this.schedule.stored(this.member?.movedMs)
     this.inherited.stored(save.outcomes)
+  }
+
+  private noteForWitness({ mark, moment, outcomes }: CapturedSave, isInCut: boolean): void {
+    const { notes, stored } = this.snapshots
+    const { number } = notes
+    const place = 'player' in this.scope && this.options.onlyMeshStore && shelfOf(this.options.read)
+    if (!place || !number) return
+    const replaced = stored?.mark ?? this.writer.loaded
+    const burden = burdenOf(outcomes, isInCut)
+    this.parts.witnesses.recent.stored({ place, mark, replaced, number, burden, savedMs: moment?.timeMs })
   }
 
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {

@@ -2,15 +2,17 @@ import {
   ConflictError,
   InvalidArgumentError,
   NotFoundError,
+  OverloadedError,
   SaveInUseError,
   SaveOwnerUnavailableError,
   SaveTooNewError,
 } from '../../base/model/errors.js'
+import type { PreparedItem } from '../../base/model/items/item-key.js'
 import { eitherSignal } from '../../base/util/abort.js'
 import { changeMarks } from '../../durable/checkpoints/change-marks.js'
 import { isSameCheckpoint } from '../../durable/checkpoints/mark.js'
 import { scopeOfKey } from '../../durable/checkpoints/scope.js'
-import { correctionsOf } from '../core/handover.js'
+import { correctionsOf, isOfOutdatedSave } from '../core/handover.js'
 import { showsLogoutAfter } from '../core/openings.js'
 import type { SaveCorrection } from '../core/save-correction.js'
 import {
@@ -26,10 +28,12 @@ import { isBehind, numberOfOpenings } from '../core/save-number.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import { requireFirstSpelling } from '../core/spellings.js'
 import { jointSaveOf } from '../groups/joint-store.js'
+import { FailoverCheck, type LostMoves, mayFollowFailover } from '../handover/failover-check.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
 import { type LoadedSave, type LoadingGame, requireNotAborted, SaveLoader } from '../handover/save-loader.js'
+import { takeBackFrom } from '../handover/take-back.js'
 import type { SessionInventory } from '../inventory/session-inventory.js'
 import type { CheckedSaveOptions, SaveApplyContext } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
@@ -39,6 +43,8 @@ import type { SessionSnapshots } from './session-snapshots.js'
 
 /** How often a login tries to take over a save that its owner, which is only cut off, keeps replacing. */
 const MAX_CLAIMS = 8
+/** How often a login checks an outdated save for a failover while other logins keep changing it. */
+const MAX_FAILOVER_CHECKS = 8
 
 /** What a stored save holds for the game. */
 interface Contents {
@@ -71,6 +77,9 @@ export interface OpeningSession {
  * the library opens for an offline player.
  */
 export class SessionLogin {
+  /** Why the outdated save that was read last cannot be corrected, if that was tried. */
+  private whyUncorrected: string | undefined
+
   constructor(
     private readonly parts: SaveParts,
     private readonly channel: HandoverChannel,
@@ -88,12 +97,13 @@ export class SessionLogin {
     await parts.pacer.admit()
     requireNotAborted(options.signal, key)
     // The later save that this server knows of may be that of the id's other spelling.
-    if (loaded.mark?.isClean && parts.outdated.has(loaded.mark)) {
+    if (loaded.mark?.isClean && !loaded.lost && parts.outdated.has(loaded.mark)) {
       const hasTwin = (await this.session.game.findOtherSpelling(options.signal)) !== undefined
       if (!hasTwin || parts.outdated.wasReplaced(loaded.mark)) this.admitOutdated(loaded.mark)
     }
     this.session.step('loaded')
     await this.apply(contents, correctionsOf(loaded.handover))
+    if (loaded.lost) this.takeBack(loaded.mark!, loaded.lost)
     requireNotAborted(options.signal, key)
     return loaded
   }
@@ -112,11 +122,7 @@ export class SessionLogin {
       const store = this.claimingStore()
       const loader = new SaveLoader(parts, channel, key, store, { ...options, signal }, untilMs + waitedMs)
       for (let claims = 1; ; claims++) {
-        // A number that arrives during the read may be that of a save which was stored after it.
-        const recorded = options.onlyMeshStore ? parts.numbers.of(key) : []
-        const loaded = await loader.load()
-        if (loaded.mark && isBehind(numberOfOpenings(openingsOfSave(loaded)), recorded))
-          parts.outdated.replaced(loaded.mark)
+        const loaded = await this.loadChecked(loader, signal)
         // The save is probably in another store. A first one here would free the moves that it lacks.
         if (options.isLent && !loaded.mark)
           throw new NotFoundError(
@@ -127,7 +133,7 @@ export class SessionLogin {
           if (spelling) requireFirstSpelling(spelling.id, await game.findOtherSpelling(signal))
           requireNoOpenMoves(parts.log, key)
         } else if (parts.log.hasOpenMoves(key)) await this.requireNoMovesOfTwin(signal)
-        if (loaded.mark?.isClean === false && parts.outdated.has(loaded.mark))
+        if (loaded.mark?.isClean === false && !loaded.lost && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)
         if (!loaded.isTakeOver || (await this.claim(contents, claims < MAX_CLAIMS)))
@@ -147,11 +153,71 @@ export class SessionLogin {
     }
   }
 
+  /** Loads the save, and if that is outdated, finds out whether a failover explains it. */
+  private async loadChecked(loader: SaveLoader, signal: AbortSignal): Promise<LoadedSave> {
+    const { channel, options, parts } = this
+    const { key } = this.session
+    for (let checks = 0; checks < MAX_FAILOVER_CHECKS; checks++) {
+      // A number that arrives during the read may be that of a save which was stored after it.
+      const recorded = options.onlyMeshStore ? parts.numbers.of(key) : []
+      const loaded = await loader.load()
+      const { handover, mark } = loaded
+      if (!mark) return loaded
+      if (isBehind(numberOfOpenings(openingsOfSave(loaded)), recorded)) parts.outdated.replaced(mark)
+      const isKnownToOwner = handover !== undefined && isOfOutdatedSave(handover)
+      if (!(isKnownToOwner || parts.outdated.has(mark))) return loaded
+      if (!mayFollowFailover(parts, options, mark)) return loaded
+      const verdict = await new FailoverCheck(parts, channel, loader, signal).run(loaded, mark)
+      // The lines have the corrections of the owner's handover too.
+      if (verdict.kind === 'lost')
+        return { ...loaded, mark: verdict.mark, handover: undefined, lost: verdict.lost }
+      if (verdict.kind === 'changed') continue
+      this.whyUncorrected = verdict.why
+      if (isKnownToOwner) this.refuseOutdated(verdict.mark)
+      return { ...loaded, mark: verdict.mark }
+    }
+    throw new OverloadedError(`the outdated save of ${key} keeps changing while it is corrected; try again`)
+  }
+
+  /** Takes from the state what the storages have got in the lost saves. The game and the operator are told once that is stored. */
+  private takeBack(mark: SaveMark, { moves }: LostMoves): void {
+    const { inherited, inventory, key } = this.session
+    const { logger, prepare, renamed } = this.parts
+    const held = new Map<string, bigint>()
+    const texts = new Map<string, string>()
+    const add = (named: PreparedItem, amount: bigint) => {
+      const { key: item, text } = renamed(named)
+      held.set(item, (held.get(item) ?? 0n) + amount)
+      texts.set(item, text)
+    }
+    for (const { kinds } of inventory.count().values())
+      for (const { count = 0n, item } of kinds.values()) add(item, count)
+    for (const { amount, text } of inventory.debts()) add(prepare(text), amount)
+    const { corrections, uncorrected } = takeBackFrom(this.parts, key, moves, held)
+    // This server lacks the text of a large item that has gone into a world which it does not host.
+    for (const correction of corrections) inventory.owe({ ...correction, text: texts.get(correction.item)! })
+    inherited.corrected({ state: 'reconciled', mark, corrections, undone: [], uncorrected })
+    logger.info(
+      { scope: key, commands: uncorrected.map(({ command }) => command) },
+      'a failover has lost the latest saves of a player, who is loaded from the one before',
+    )
+  }
+
   /** The game's store, whose reads claim a closed save where they can. */
   private claimingStore(): LoadingGame {
     const { closedClaim, game } = this.session
+    let storedMark: unknown
     return {
-      read: (signal) => closedClaim.read(signal),
+      async read(signal) {
+        const stored = await closedClaim.read(signal)
+        storedMark = stored?.mark
+        return stored
+      },
+      // `loadChecked` decides about the save's own mark, but not about one that it carries.
+      makesUpFor: (handover) =>
+        isOfOutdatedSave(handover) &&
+        handover.mark.text === storedMark &&
+        mayFollowFailover(this.parts, this.options, handover.mark),
       stopped: game.stopped,
       swapMark: game.swapMark,
       get stores() {
@@ -224,7 +290,7 @@ export class SessionLogin {
 
   /** @throws SaveUnverifiableError */
   private refuseOutdated(mark: SaveMark): void {
-    if (!isAcceptedBy(this.options.accept, mark)) this.parts.outdated.refuse(mark)
+    if (!isAcceptedBy(this.options.accept, mark)) this.parts.outdated.refuse(mark, this.whyUncorrected)
   }
 
   /** @throws SaveUnverifiableError */

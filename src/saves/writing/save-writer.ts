@@ -60,7 +60,7 @@ export interface WritingSession {
   replaced(replacement: Replacement, inDoubt: CapturedSave | undefined): Error
   /** The store is about to get this save, which may take effect from then on. @throws if it must not */
   sending(save: CapturedSave): void
-  stored(save: CapturedSave): void
+  stored(save: CapturedSave, isInCut: boolean): void
   storeLostSave(): void
   /** @throws the reason why the session has ended */
   requireNotEnded(): void
@@ -117,7 +117,7 @@ export class SaveWriter {
   handle(event: Event): WriteStep<CapturedSave>['next'] {
     const { hasLostSave, next, state, stored } = step(this.presentState(), event)
     this.state = state
-    if (stored) this.commit(stored)
+    if (stored) this.commit(stored, event.kind === 'stored-in-cut')
     if (hasLostSave) this.lostSave()
     return next
   }
@@ -307,7 +307,7 @@ export class SaveWriter {
     )
   }
 
-  private commit(save: CapturedSave): void {
+  private commit(save: CapturedSave, isInCut: boolean): void {
     const { mark } = save
     const { journal, log, logger } = this.parts
     try {
@@ -320,6 +320,6 @@ export class SaveWriter {
       if (!(error instanceof SiloMeshError)) throw error
       logger.warn({ scope: this.session.key, error }, 'the mark of a stored save could not be committed')
     }
-    this.session.stored(save)
+    this.session.stored(save, isInCut)
   }
 }

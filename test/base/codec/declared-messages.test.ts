@@ -14,6 +14,8 @@ import { decodeTuple } from '../../../src/base/codec/safe-cbor.js'
 import type { WireTuple } from '../../../src/base/codec/wire-value.js'
 import * as check from '../../../src/items/retries/core/check-messages.js'
 import * as trust from '../../../src/mesh/trust/core/entries.js'
+import * as witness from '../../../src/saves/copies/witness-messages.js'
+import { parseSaveMark } from '../../../src/saves/core/save-mark.js'
 import * as hold from '../../../src/saves/hold/core/hold-messages.js'
 
 const KEY = new Uint8Array(32).fill(7)
@@ -277,6 +279,31 @@ t.test('the checks of deposits keep their bytes', async (t) => {
     [[answer, '861834617063614031076362403208']],
   )
   t.throws(() => check.answerFromTuple(check.answerToTuple(answer).with(3, -1)), /depositAnswer.seen/)
+})
+
+t.test('the messages of witnesses keep their bytes', async (t) => {
+  checkBytes(
+    t,
+    (value: witness.WitnessRequest) => encodeMessage(witness.requestToTuple(value)),
+    (bytes) => witness.requestFromTuple(decodeTuple(bytes)),
+    [[{ id: 'i', scope: 'player:p' }, '831835616968706c617965723a70']],
+  )
+  const mark = parseSaveMark('save1:c0fa1715:open:000000000000:mark1:a:iaq:984be395dc9b:world:0,0')!
+  const write = { mark, follows: 'f', line: 'l', number: 2, savedMs: 4, previousMs: 3, atMs: 95 }
+  const writes = [{ ...write, burden: 'deal' as const }]
+  const answer = { id: 'i', testimony: { writes, found: 'c', lacksMore: false, isUnreconciled: true } }
+  checkBytes(
+    t,
+    ({ id, testimony }: ReturnType<typeof witness.answerFromTuple>) =>
+      encodeMessage(witness.answerToTuple(id, testimony, 100)),
+    (bytes) => witness.answerFromTuple(decodeTuple(bytes), 100),
+    [
+      [
+        answer,
+        '86183661698188784373617665313a63306661313731353a6f70656e3a3030303030303030303030303a6d61726b313a613a6961713a3938346265333935646339623a776f726c643a302c306166616c02040301056163f4f5',
+      ],
+    ],
+  )
 })
 
 t.test('the tuples of earlier and later releases are read, and malformed ones are refused', async (t) => {

@@ -273,7 +273,7 @@ t.test('a player without take-over keeps others from being saved in a lone stall
 })
 
 t.test('stand-ins keep requested copies, are not repeated, and are outdated by the logout', async (t) => {
-  const { logIn, mesh, servers } = await network(t)
+  const { logIn, mesh, servers, start } = await network(t)
   const ann = await logIn('mine', 'ann')
   const store = servers.lobby!.players
   const stored = () => mesh.passUntil(store.of('ann').read())
@@ -294,6 +294,10 @@ t.test('stand-ins keep requested copies, are not repeated, and are outdated by t
   t.strictSame(kept.flatMap(({ keptFor }) => keptFor ?? []).sort(), ['early', 'late'])
   mesh.heal()
   await mesh.pass(10_000)
+  // Without a restart, the loss of the logout would pass for a failover.
+  await mesh.passUntil(servers.mine!.stop())
+  await start('mine')
+  await mesh.pass(5_000)
   const context = { replaces: (await stored())!.mark, signal: new AbortController().signal }
   await mesh.passUntil(Promise.resolve(store.of('ann').write(older as never, context)))
   await t.rejects(logIn('lobby', 'ann'), { code: 'SAVE_UNVERIFIABLE', message: /outdated/ })

@@ -70,6 +70,10 @@ async function check(t: Test, server: string) {
   await t.test('leaves an outdated copy and another store as they are', async (t) => {
     const { lobby, mine, put, row, url, visit } = await afterLogout(t, server)
     const old = await row()
+    // Without a deal, the loss of these saves would pass for a failover.
+    const dealers = [(await mine.logIn('ann')).session, (await mine.logIn('bob')).session]
+    mine.together(dealers, () => undefined)
+    await Promise.all(dealers.map((session) => session.close()))
     await visit(mine)
     const newest = await row()
     await put(old)

@@ -32,6 +32,7 @@ const SIGNED: ReadonlySet<unknown> = new Set([
   MessageType.holdAnswer,
   MessageType.storeRequest,
   MessageType.storeAnswer,
+  MessageType.witnessAnswer,
 ])
 
 export interface RouterPorts extends Pick<Signatures, 'sign' | 'verify'> {
