@@ -16,7 +16,7 @@ export const COVERING = wordsOf(`
   mixed+keepers:1 withdrawals+keepers:1 chests+keepers:1 containers+keepers:1 transfers+keepers:1
   renames+keepers:1 freeing+keepers:1 claimed-saves+keepers:1 requests+keepers:1 membership+keepers:1
   crossings+keepers:1 mixed+rounds:6 take-overs+keepers+beats+rounds:2 deals+sick:3
-  saves+lost:4 take-overs+keepers+lost:4 claimed-saves+lost:4 deals+lost:4 logins:4 everything:12 self-founding:8
+  saves+lost:4 take-overs+keepers+lost:4 claimed-saves+lost:4 deals+lost:4 logins:4 failovers:4 everything:12 self-founding:8
 `)
 
 /** Fresh seeds draw from every workload. */
@@ -33,7 +33,7 @@ export const FRESH = wordsOf(`
   saves+lost:10 take-overs+lost:8 take-overs+keepers+lost:6 fair+lost:6 claimed-saves+lost:8 backups+lost:4
   renamed-saves+keepers+lost:4 deals+lost:4 cheats+lost:4 factory+lost:2 disposables:2
   repeated-ids+lost:8 containers+lost:6 ageing+lost:3 histories+lost:2
-  logins:10 logins+lost:6 logins+sick:2 factory:6 distant:4
+  logins:10 failovers:8 logins+lost:6 logins+sick:2 factory:6 distant:4
   everything:20 everything+beats:2 everything+rounds:2 self-founding:16 others:2
 `)
 

@@ -231,6 +231,13 @@ export const EXPECTED = {
     'withheld after a restore': 'must occur',
     'withheld from a former store': 'must occur',
   },
+  failovers: {
+    corrected: 'must occur',
+    'moves named': 'must occur',
+    'refused during the faults': 'must occur',
+    'a second copy refused': 'must occur',
+    'a restored dump refused': 'must occur',
+  },
   'lost disk': { retirement: 'must occur', 'return under its name': 'must occur' },
   rollbacks: { 'settled save returned': 'must occur' },
   dormancy: {
@@ -427,6 +434,7 @@ export const EXPECTED = {
     U21: 'must occur',
     U22: 'must occur',
     U24: 'must occur',
+    U23: 'must occur',
     U7: 'must occur',
     U8: 'must occur',
     U9: 'must occur',

@@ -16,6 +16,7 @@ import { durabilityMutants } from './durability.js'
 import { eventMutants } from './events.js'
 import { everythingMutants } from './everything.js'
 import { expiryMutants } from './expiry.js'
+import { failoverMutants } from './failovers.js'
 import { foldMutants } from './folds.js'
 import { founderMutants } from './founders.js'
 import { freeingMutants } from './freeing.js'
@@ -90,6 +91,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...takeOverMutants,
   ...claimMutants,
   ...loginOrderMutants,
+  ...failoverMutants,
   ...lostDiskMutants,
   ...backupMutants,
   ...dealMutants,

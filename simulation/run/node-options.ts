@@ -14,6 +14,7 @@ const READ_LEDGERS: ReadonlySet<string> = new Set([
   'histories',
   'containers',
   'engines',
+  'failovers',
   ...WITH_GAME_SERVERS,
 ])
 

@@ -6,7 +6,7 @@ import { forExpiry } from './expiry-options.js'
 import { forAgeing, withFeatures } from './for-ageing.js'
 import { forAlone } from './for-alone.js'
 import { forAlteredCells, HARMLESS_FAULTS } from './for-altered-cells.js'
-import { forBackends, forDistant, forMoves } from './for-backends.js'
+import { forBackends, forDistant, forMoves, withRightClocks } from './for-backends.js'
 import { DEALS_SERVERS, forDeals } from './for-deals.js'
 import { forDisposables } from './for-disposables.js'
 import { forEverything, withDiskFaults, withSmallMesh } from './for-everything.js'
@@ -104,6 +104,13 @@ export const WORKLOAD_SHAPES: Readonly<Record<string, Shape>> = {
   expiry: { adjust: using('expiry', forExpiry) },
   factory: { servers: FACTORY_SERVERS, adjust: steps(forSaves, strong, using('factory', forFactory)) },
   fair: ofSaves,
+  failovers: {
+    ...ofSaves,
+    adjust: steps(
+      forSaves,
+      using('right-clocks', (options, random) => (random.chance(0.7) ? withRightClocks(options) : options)),
+    ),
+  },
   // Under a flood of writes only links that stall are of interest: other faults would break them too soon.
   flood: { servers: 3, weather: () => ({ ...NO_FAULTS, partition: 4, 'slow-link': 24 }) },
   'former-hunt': { adjust: using('alone', forAlone) },

@@ -18,6 +18,7 @@ import { events } from './events.js'
 import { everything } from './everything/everything.js'
 import { expiry } from './expiry.js'
 import { factory } from './factory/factory.js'
+import { failovers } from './failovers/failovers.js'
 import { fair } from './fair.js'
 import { formerHunt } from './former-hunt.js'
 import { founders } from './founders.js'
@@ -128,6 +129,7 @@ export const WORKLOADS: ReadonlyMap<string, Workload> = new Map(
     takeOvers,
     fair,
     logins,
+    failovers,
     claimedSaves,
     engines,
     renamedSaves,
