@@ -27,8 +27,8 @@ class Table extends Map<string, SerialisedSave> {
 }
 
 /** Ann has been playing on `a` for a while. */
-async function network(t: Test) {
-  const mesh = new TestMesh({ databaseMs: 4 })
+async function network(t: Test, databaseMs = 4) {
+  const mesh = new TestMesh({ databaseMs })
   t.teardown(() => mesh.stop())
   const until = mesh.passUntil.bind(mesh)
   const [players, chunks] = [new Table(), new Table()]
@@ -181,6 +181,15 @@ t.test('a rename after the failover is followed', async (t) => {
   await until(servers.a.node.renames.create(COIN, 'game:gold'))
   await mesh.pass(5_000)
   t.same(Object.values((await logIn('c')).state.bag), [90])
+})
+
+t.test('a store that is slow after the failover does not have the save taken over', async (t) => {
+  const { ann, count, players, until } = await network(t, 900)
+  const failOver = players.standby()
+  ann.session.storage('bank').insert(COIN, 10)
+  await until(ann.session.close())
+  failOver()
+  t.same(await count('c'), [90, 10])
 })
 
 t.test('two logins at once correct the save once', async (t) => {

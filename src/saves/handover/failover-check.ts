@@ -78,6 +78,8 @@ export class FailoverCheck {
   async run(loaded: LoadedSave, mark: SaveMark): Promise<FailoverVerdict> {
     const openings = openingsOfSave(loaded)
     if (!openings) return this.refuse(mark, 'it does not say which sessions it has had')
+    if (loaded.isTakeOver && this.parts.isHeard(mark.owner))
+      throw this.unavailable(mark, mark.owner, `server ${mark.owner} has not handed it over`)
     // The lost saves may have had the corrections of that mark, which no line shows.
     if (loaded.isTakeOver || takeOverFactsOf(loaded.state, mark.checkpoint.scope).carried.length > 0)
       return this.refuse(mark, 'it still waits for the moves of a server that was away')

@@ -87,6 +87,8 @@ export class SaveLoader {
   private provenFence: string | undefined
   /** The mark that this login is waiting for, and when the login next checks whether it may take over. */
   private waiting: { readonly mark: SaveMark; readonly sinceMs: number; decidesAtMs: number } | undefined
+  /** The owner whose answer to the latest request has brought progress. */
+  private answeringOwner: string | undefined
   /** When this login began to wait for any owner. */
   private firstWaitMs: number | undefined
   /** Whether this login has decided to take over the save with this mark. */
@@ -264,10 +266,13 @@ export class SaveLoader {
     if (mayTakeOver && this.firstWaitMs === undefined)
       this.untilMs = Math.max(this.untilMs, askedMs + this.options.timeoutMs)
     const waiting = this.waitFor(mark)
-    const timeoutMs = mayTakeOver ? Math.max(0, waiting.decidesAtMs - askedMs) : Number.POSITIVE_INFINITY
+    // An owner that has just answered gets its time, even if the store has used up the limit. It alone may know that the save is outdated.
+    const isCutShort = mayTakeOver && this.answeringOwner !== mark.owner
+    const timeoutMs = isCutShort ? Math.max(0, waiting.decidesAtMs - askedMs) : Number.POSITIVE_INFINITY
 
     const handover = await this.channel.advance(before, { timeoutMs, signal })
     const obstacle = isPending(handover) ? handover.obstacle : undefined
+    this.answeringOwner = obstacle ? undefined : mark.owner
     if (!obstacle) {
       this.pauseMs = FIRST_PAUSE_MS
       if (before.state === 'fencing' && isPending(handover)) await this.confirmWanted()
@@ -340,12 +345,22 @@ export class SaveLoader {
     return untilTakeOver(
       { takeOverAfterMs, takeOverSilentAfterMs, timeoutMs },
       {
-        hasEnded: owners.hasEnded(mark),
+        hasEnded: owners.hasEnded(mark) && !this.mayYetCallOutdated(mark, obstacle),
         waitedMs: this.nowMs() - sinceMs,
         unresponsiveMs: owners.recordWait(mark, obstacle, askedMs, timeoutMs),
         isLate,
       },
     )
+  }
+
+  /**
+   * Whether an owner that is merely slow has announced a later logout, which a failover may have lost. A save that carried this mark
+   * would then be refused for good.
+   */
+  private mayYetCallOutdated(mark: SaveMark, { reason }: Obstacle): boolean {
+    if (reason !== 'unreachable' || !isFenced(mark) || !this.parts.isHeard(mark.owner)) return false
+    const logout = this.parts.numbers.lastLogout(this.scope)?.mark
+    return logout?.owner === mark.owner && logout.checkpoint.madeMs > mark.checkpoint.madeMs
   }
 
   /**
