@@ -29,9 +29,7 @@ export class ClockNotes {
     const { history, signal } = this
     const latestMs = await this.timeline(Number.MAX_SAFE_INTEGER)
     if (latestMs === undefined || latestMs - timeMs < WRONG_FROM_MS) return
-    // Servers whose clocks agree write the same note.
-    const roundedMs = Math.max(0, timeMs - (timeMs % WRONG_FROM_MS))
-    const id = roundedMs.toString(16).padStart(ID_DIGITS, '0')
+    const id = Math.max(0, timeMs).toString(16).padStart(ID_DIGITS, '0')
     await history.add([{ saveId: NOTES_ID, id, timeMs: latestMs, json: '{}' }], signal)
     const surplus = (await this.list())
       .toSorted((one, other) => other.timeMs - one.timeMs || writerMsOf(other) - writerMsOf(one))

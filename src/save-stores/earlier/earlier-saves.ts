@@ -40,6 +40,8 @@ export class EarlierSaves {
   private present: CheckedTime = { surelyPassedMs: 0, steadyForMs: 0 }
   private expiredAtMs = Number.NEGATIVE_INFINITY
   private expiring: Promise<void> | undefined
+  /** Resolves when the copies of all stored saves are kept or have failed, and any sweep that follows them has begun. */
+  private keeping: Promise<void> = Promise.resolve()
   private warnedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -61,9 +63,10 @@ export class EarlierSaves {
   awaitAtStop(): (deadline: Promise<void>) => Promise<void> {
     this.isAwaitedAtStop = true
     return async (deadline) => {
-      // The pool or the process is about to end, so no further sweep begins.
+      // The pool or the process is about to end, so no further copies expire.
       this.isStopping = true
-      await Promise.race([Promise.all([this.writer?.settled, this.expiring]), deadline])
+      const swept = this.keeping.then(() => this.expiring)
+      await Promise.race([Promise.all([this.writer?.settled, swept]), deadline])
       const dropped = this.writer?.dropWaiting() ?? 0
       if (dropped === 0) return
       // This warning stands for those of the single copies.
@@ -92,7 +95,8 @@ export class EarlierSaves {
     const warn = (error: unknown) =>
       this.warn(`The save of ${id} is stored, but no copy of it was kept`, error)
     const expire = () => this.expireIfDue(Math.floor(timeMs), present, retention)
-    void Promise.all(keeping.map((kept) => kept.then(expire, warn))).finally(() => over.abort())
+    const done = Promise.all(keeping.map((kept) => kept.then(expire, warn))).finally(() => over.abort())
+    this.keeping = Promise.all([this.keeping, done]).then(() => undefined)
     if (isLast && !this.isAwaitedAtStop) await pause(environment.scheduler, LOGOUT_WAIT_MS, over.signal)
   }
 
@@ -180,12 +184,14 @@ export class EarlierSaves {
   private expireIfDue(timeMs: number, present: CheckedTime, retention: Retention): void {
     const { steadyForMs, surelyPassedMs: nowMs } = present
     const { forMs } = retention
-    if (this.isStopping || Math.abs(timeMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
+    if (Math.abs(timeMs - this.expiredAtMs) < Math.min(EXPIRE_EVERY_MS, forMs)) return
     this.expiredAtMs = timeMs
     this.expiring = withTimeLimit(this.environment.scheduler, EXPIRE_LIMIT_MS, async (signal) => {
       const timeline = await this.history.timeline(signal)
       const notes = new ClockNotes(this.history, timeline, signal)
+      // An operator stops a server to correct its clock, so the logouts of a stop need their note too.
       await notes.noteIfBehind(timeMs)
+      if (this.isStopping) return
       // However wrong a clock is, it measures ages correctly while it runs steadily.
       const beforeMs = steadyForMs >= forMs ? nowMs - forMs : await expiredBefore(timeline, nowMs, retention)
       if (beforeMs === undefined) return

@@ -33,7 +33,7 @@ t.test('only a server that is behind leaves notes, and the latest 16 stay', asyn
   const { notes, sweep } = storeWith(100)
   await (await sweep()).noteIfBehind(100 * DAY_MS - HOUR_MS + 1)
   t.same(await notes(), [])
-  for (let hour = 0; hour < 30; hour++) await (await sweep()).noteIfBehind(10 * DAY_MS + hour * HOUR_MS + 5)
+  for (let hour = 0; hour < 30; hour++) await (await sweep()).noteIfBehind(10 * DAY_MS + hour * HOUR_MS)
   t.equal((await notes()).length, 16)
   t.equal(await (await sweep()).earliestPresentMs(100 * DAY_MS, 93 * DAY_MS), 10 * DAY_MS + 14 * HOUR_MS)
 })

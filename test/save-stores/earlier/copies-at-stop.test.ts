@@ -69,6 +69,14 @@ t.test('the copies that still wait at the deadline of a stop are counted, and no
   t.match(warnings, [/no time left to keep 3 of the earlier saves/])
 })
 
+t.test('the logouts of a stop leave the note of a clock that is behind', async (t) => {
+  const history = memoryHistory()
+  await history.add([{ saveId: 'bob', id: '1', timeMs: 30 * RETENTION.forMs, json: '{}' }], SIGNAL)
+  const { copiesKept, logOut } = earlierSavesIn(history)
+  await Promise.all([logOut('ann'), copiesKept(NEVER)])
+  t.equal((await history.list(['silo-mesh:clocks'], SIGNAL)).get('silo-mesh:clocks')?.length, 1)
+})
+
 t.test('a failure of the thinning is not reported as a missing copy', async (t) => {
   const history = memoryHistory()
   const list = () => Promise.reject(new Error('too slow'))
