@@ -48,7 +48,7 @@ export class RecordedWrites {
   write(writes: readonly BatchWrite[], records: readonly (readonly [string, string])[], by: string): Receipt {
     const { core, partition, storage } = this
     storage.requireWritable({})
-    core.disposable?.refuse('apply an import or a rollback')
+    core.disposable?.refuse('apply an import, a rollback or a restore')
     const withdrawals = core.settlements.of(partition)
     const place = {
       ...itemSettings(core.config.itemNamespace, {}),

@@ -25,7 +25,8 @@ import { TAKEN_BACK_BY } from '../../items/retries/take-back.js'
 import type { RollbackAccess } from '../access/rollback.js'
 import { THRESHOLDS } from '../health/checks.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
-import { lacksLines, type RestoreNotice } from './core/restores.js'
+import type { RestoreNotice } from './core/restores.js'
+import { isUnread } from './core/unread-restores.js'
 import { cutLedger, duplicatesOf } from './cut-ledger.js'
 import type { Doubt } from './doubts.js'
 import type { RestoreNotices } from './restore-notices.js'
@@ -58,7 +59,7 @@ export class LedgerReading {
     /** What the member of that name has said of its ledger, if one answers. */
     private readonly own: ServerLedger['details'],
     private readonly copies: readonly CopyPart[],
-    private readonly history: Pick<ServerHistory, 'parts' | 'spans' | 'unsure'>,
+    private readonly history: Pick<ServerHistory, 'missing' | 'parts' | 'spans' | 'unsure'>,
   ) {}
 
   private get hasLedger(): boolean {
@@ -84,12 +85,18 @@ export class LedgerReading {
     const others = this.history.parts.filter((part) => !read.has(part) && overlaps(part.span, { sinceMs }))
     const unfed: StoredLine[] = []
     // The plan reverses nothing in these copies, so their gaps do not concern it.
-    await this.walkCopies(others, search, (entry) => entry.type !== 'gap' && unfed.push(entry))
-    // A restore that has failed halfway lacks lines too, which only the ledger that it wrote to can tell.
-    const readReplicas = new Set(isFed ? this.own?.runs?.map(({ replica }) => replica) : [])
-    const unread = notices
-      .since(this.serverId, sinceMs)
-      .filter((notice) => !readReplicas.has(notice.replica) && lacksLines(notice, [...fed, ...unfed]))
+    const gapsMs = [...this.doubts.values()].flatMap(({ timeMs }) => timeMs ?? [])
+    await this.walkCopies(others, search, (entry) =>
+      entry.type === 'gap' ? gapsMs.push(entry.timeMs) : unfed.push(entry),
+    )
+    const sources = {
+      ...this.history,
+      own: this.own?.runs ?? [],
+      wholeSinceMs: this.hasLedger && !isFed ? Number.POSITIVE_INFINITY : gapsMs.reduce(later, 0),
+      lines: [...fed, ...unfed],
+      nowMs: this.parts.core.environment.clock.wallMs(),
+    }
+    const unread = notices.since(this.serverId, sinceMs).filter((notice) => isUnread(notice, sources))
     return { fed: isFed ? fed : undefined, unfed, unread }
   }
 
@@ -272,6 +279,8 @@ export class LedgerReading {
 export function stoppedAnswering(serverId: string): NotRunningError {
   return new NotRunningError(`${serverId} stopped answering while its ledger was read: repeat the command`)
 }
+
+const later = (oneMs: number, otherMs: number): number => Math.max(oneMs, otherMs)
 
 function fileOf(position: number): number {
   return Math.floor(position / POSITIONS_A_FILE)

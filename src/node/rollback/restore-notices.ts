@@ -47,6 +47,11 @@ export class RestoreNotices {
     return notices
   }
 
+  /** Differs between two calls if a member has announced a restore in between. */
+  countSince(sinceMs: number): number {
+    return this.core.view.knownServers().flatMap((server) => this.since(server, sinceMs)).length
+  }
+
   /** Records can only be looked up by name, so they are numbered within their day. */
   private ofDay(serverId: string, day: number): RestoreNotice[] {
     const notices: RestoreNotice[] = []

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
+import { ConflictError, InvalidArgumentError, NotFoundError } from '../../base/model/errors.js'
 import type { Lock } from '../../base/model/lock.js'
 import { checkStorageId } from '../../base/model/names.js'
 import type { Limit } from '../../base/util/deadline.js'
@@ -14,6 +14,7 @@ import { changedMeanwhile, PlanIndex, ROLLBACK_REACH_MS } from './plan-index.js'
 import { begunRollbacks, PlanRecords } from './plan-records.js'
 import type { PlanWork } from './plan-work.js'
 import { type PlanReport, reportOn } from './report.js'
+import { RestoreNotices } from './restore-notices.js'
 
 /** How long a run waits for another one, which is enough for the largest plan. */
 const LOCK_WAIT_MS = 30 * 60_000
@@ -34,7 +35,7 @@ export interface Draft extends Findings {
   readonly plans: readonly PlanReport[]
   /** The storages that will exceed their capacity. */
   readonly overfull: readonly { readonly storage: string; readonly world: string | undefined }[]
-  /** @throws ConflictError if another rollback was recorded since the draft; as `Rollbacks.draft` and `Storage.batch` */
+  /** @throws ConflictError if another rollback or a restore has begun since the draft; as `Rollbacks.draft` and `Storage.batch` */
   run(limit: Limit, onProgress?: (done: number, total: number) => unknown): Promise<PlanReport[]>
 }
 
@@ -62,6 +63,7 @@ export class Rollbacks {
     const asked = 'resume' in request || 'undo' in request ? request : this.selectionOf(request)
     const into = 'into' in request && request.into !== undefined ? checkStorageId(request.into) : undefined
     const index = await this.index(limit)
+    const requireSameBasis = this.basisOf(index)
     const drafting = await this.gather(asked, into, index, limit)
     const { works } = drafting
     const overfull = new Map<string, Draft['overfull'][number]>()
@@ -74,14 +76,25 @@ export class Rollbacks {
       )
       plans.push(await reportOn(this.node, work, state, outcomes, limit))
     }
-    const { basis } = index
     const run: Draft['run'] = ({ signal, timeoutMs }, onProgress) =>
       this.node.locks.executeAtomic(
         'silo-mesh:rollback',
-        (lock) => this.run(works, basis, lock, { signal, timeoutMs }, onProgress),
+        (lock) => this.run(works, requireSameBasis, lock, { signal, timeoutMs }, onProgress),
         { timeoutMs: LOCK_WAIT_MS, ...(signal && { signal }) },
       )
     return { ...drafting.findings(), plans, overfull: [...overfull.values()], run }
+  }
+
+  /** Returns a check that no rollback and no restore of a storage has begun since. That throws a ConflictError. */
+  private basisOf({ basis }: PlanIndex): (present: PlanIndex) => void {
+    const notices = new RestoreNotices(this.node)
+    const draftedMs = this.core.environment.clock.wallMs()
+    const restores = notices.countSince(draftedMs)
+    return (present) => {
+      if (present.basis !== basis) throw changedMeanwhile()
+      if (notices.countSince(draftedMs) !== restores)
+        throw new ConflictError('a storage was restored meanwhile: repeat the command to see what remains')
+    }
   }
 
   private selectionOf(options: LedgerOptions): Selection {
@@ -136,13 +149,13 @@ export class Rollbacks {
 
   private async run(
     works: readonly PlanWork[],
-    basis: string,
+    requireSameBasis: (present: PlanIndex) => void,
     lock: Lock,
     limit: Limit,
     onProgress: Parameters<Draft['run']>[1],
   ): Promise<PlanReport[]> {
     const index = await this.index(limit)
-    if (index.basis !== basis) throw changedMeanwhile()
+    requireSameBasis(index)
     const total = works.reduce((sum, { plan }) => sum + plan.worlds.length, 0)
     let done = 0
     const reports: PlanReport[] = []

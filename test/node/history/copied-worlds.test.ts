@@ -299,7 +299,11 @@ for (const world of [undefined, 'nether'])
 
       // The keepers host no world, so they have only the lines of the shared storages.
       if (world === undefined) await rollBack(STEVE)
-      else await t.rejects(rollBack(STEVE), { code: 'CONFLICT', message: /mine has put bank in nether back/ })
+      else
+        await t.rejects(rollBack(STEVE), {
+          code: 'CONFLICT',
+          message: /mine has begun to put bank in nether back/,
+        })
       t.equal(bankOf(desk).quantity(DIAMOND), 100n)
       await rollBack(ALEX)
       t.equal(desk.storage('shed').quantity(DIAMOND), 0n, 'other storages can be rolled back')
@@ -310,14 +314,51 @@ for (const world of [undefined, 'nether'])
     },
   )
 
-t.test('a restore that was announced and has failed holds up no rollback', async (t) => {
-  const { desk, mesh, mine, rollBack } = await network(t, [], [])
+/** Steve has taken 50 of 100 diamonds, and `announce` begins to give them back from a backup. */
+async function robbedBank(t: Test) {
+  const found = await network(t, [], [])
+  const { desk, mesh, mine } = found
   desk.storage('bank').deposit(DIAMOND, 100)
   const backupMs = Math.floor(coreOf(desk).environment.clock.wallMs())
   await mesh.pass(2_000)
   await mesh.passUntil(desk.storage('bank').take(DIAMOND, 50, STEVE))
   await mesh.pass(2_000)
   const notice = { storage: 'bank', world: undefined, backupMs, changes: 1 }
-  await mesh.passUntil(new RestoreNotices(mine).announce(notice, LIMIT))
-  t.strictSame(await rollBack(STEVE), [100n, 0n, 0n])
+  return {
+    ...found,
+    announce: () => mesh.passUntil(new RestoreNotices(mine).announce(notice, LIMIT)),
+    giveBack: () =>
+      mine.storage('bank').deposit(DIAMOND, 50, { by: `restore:${new Date(backupMs).toISOString()}` }),
+  }
+}
+
+for (const fate of ['runs', 'has left'])
+  t.test(`a restore that has failed holds up a rollback for a minute, if its server ${fate}`, async (t) => {
+    const { announce, leave, mesh, rollBack } = await robbedBank(t)
+    await announce()
+    await t.rejects(rollBack(STEVE), { code: 'CONFLICT' })
+    if (fate === 'has left') await leave()
+    await mesh.pass(60_000)
+    t.strictSame(await rollBack(STEVE), [100n, 0n, 0n])
+  })
+
+t.test('a rollback does not repeat a restore whose lines a crash has lost', async (t) => {
+  const { announce, desk, giveBack, mesh, rollBack, startMine } = await robbedBank(t)
+  await announce()
+  await mesh.passUntil(giveBack().reached('LOCAL'))
+  mesh.crash('mine')
+  await startMine()
+  await mesh.pass(60_000)
+  await t.rejects(rollBack(STEVE), { code: 'CONFLICT' })
+  t.equal(desk.storage('bank').quantity(DIAMOND), 100n)
+})
+
+t.test('a draft is refused if a restore has begun since', async (t) => {
+  const { announce, desk, giveBack, mesh } = await robbedBank(t)
+  const draft = await mesh.passUntil(new Rollbacks(desk).draft(STEVE, LIMIT))
+  await announce()
+  giveBack()
+  await t.rejects(mesh.passUntil(draft.run(LIMIT)), { message: /a storage was restored meanwhile/ })
+  await mesh.pass(2_000)
+  t.equal(desk.storage('bank').quantity(DIAMOND), 100n)
 })

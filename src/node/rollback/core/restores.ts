@@ -20,16 +20,6 @@ export interface RestoreNotice extends Omit<Restore, 'item'> {
   readonly changes: number
 }
 
-/** Whether some of an announced restore's changes are not among the lines that were read. */
-export function lacksLines(notice: RestoreNotice, lines: readonly LedgerLine[]): boolean {
-  const items = lines
-    .flatMap((line) => restoreOf(line) ?? [])
-    .filter(({ backupMs, timeMs }) => backupMs === notice.backupMs && timeMs >= notice.timeMs)
-    .filter((restore) => storageKey(restore) === storageKey(notice))
-    .map(({ item }) => item)
-  return new Set(items).size < notice.changes
-}
-
 /** Returns the player's restore that a line records, if it records one. */
 export function restoreOf({ by, item, outcome, storage, timeMs, world }: LedgerLine): Restore | undefined {
   if (outcome !== 'durable' || !by?.startsWith(RESTORE_BY)) return undefined
@@ -72,11 +62,11 @@ export class Restores {
 function mayRepeat({ backupMs, serverId, storage, timeMs, world }: RestoreNotice): ConflictError {
   const place = world === undefined ? storage : `${storage} in ${world}`
   return new ConflictError(
-    `${serverId} has put ${place} back to a backup, which may have reversed some of these operations, and no running server has all lines of that restore. Start ${serverId} or the keepers that are away, or select other storages, or times before ${isoTime(backupMs)} or after ${isoTime(timeMs)}`,
+    `${serverId} has begun to put ${place} back to a backup, which may have reversed some of these operations, and the ledgers do not show all of that restore. If it still runs, or a server with its lines is away, repeat this later. Otherwise select other storages, or times before ${isoTime(backupMs)} or after ${isoTime(timeMs)}`,
   )
 }
 
-function storageKey({ storage, world = '' }: Omit<Place, 'item'>): string {
+export function storageKey({ storage, world = '' }: Omit<Place, 'item'>): string {
   return `${world}\n${storage}`
 }
 
