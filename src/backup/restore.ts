@@ -89,8 +89,7 @@ export async function restoreBackup(
   })
   await saves.check()
   const survey = await surveyBackup(environment, backup, manifest)
-  const rejoinsGroup =
-    !wholeMesh && (options.isKept || (await confirmPeers(context, survey, manifest, options)))
+  const rejoinsGroup = !wholeMesh && (options.isKept || hasGroupToRejoin(survey, manifest))
   const isOriginalGone = !wholeMesh && (await askAboutOriginal(context, survey, manifest, options))
   const loss = wholeMesh ? await confirmLoss(context, survey, manifest, options) : undefined
   const retired = loss?.retired ?? []
@@ -173,16 +172,19 @@ type Survey = Awaited<ReturnType<typeof surveyBackup>>
 /**
  * Returns whether the server's original directory is gone for good. One that is only cut off would go on spending the same items, so
  * no answer counts as no. A script is not asked, because its standard input may stay open for ever.
- * @throws RefusedError if the original answers although it is said to be gone
+ * @throws RefusedError if the original answers although it is said to be gone, and as `confirmPeers`
  */
 async function askAboutOriginal(
   context: CommandContext,
-  { publicKey }: Survey,
-  { address = '', server_id: name }: Manifest,
+  survey: Survey,
+  manifest: Manifest,
   { isKept, yes }: RestoreOptions,
 ): Promise<boolean> {
-  const isRunning = () => isAnswering(context.environment, address, publicKey)
-  if (yes || isKept) {
+  const { address = '', server_id: name } = manifest
+  const isRunning = () => isAnswering(context.environment, address, survey.publicKey)
+  const lacksPeers = !isKept && lacksPeersForSaves(survey, manifest)
+  if (lacksPeers) await confirmPeers(context, manifest, yes)
+  if (yes || isKept || lacksPeers) {
     if (!(await isRunning())) return true
     throw new RefusedError(
       `${name} still runs at ${address}, and both would spend the same items. Stop it first, or use --rehearsal to restore beside it`,
@@ -193,27 +195,29 @@ async function askAboutOriginal(
   return isAffirmed(context, question)
 }
 
-/**
- * A server that is restored alone learns from its peers what the saves have seen since. Returns whether its
- * logins have to wait for the strong keys of its mesh, which a Raft group or a backend has.
- * @throws RefusedError
- */
-async function confirmPeers(
-  context: CommandContext,
-  { backend, hasLastingPeer, hasSaves, log }: Survey,
-  manifest: Manifest,
-  { yes }: RestoreOptions,
-): Promise<boolean> {
-  const mayHaveSaves = hasSaves || manifest.saves !== undefined || manifest.saves_left_out !== undefined
-  // A backend that has survived holds the later writes, as a peer would.
-  if (backend !== undefined) return mayHaveSaves
-  if (hasLastingPeer) return log !== undefined
-  if (!mayHaveSaves) return false
+function mayHaveSaves({ hasSaves }: Survey, manifest: Manifest): boolean {
+  return hasSaves || manifest.saves !== undefined || manifest.saves_left_out !== undefined
+}
+
+/** Whether the logins of a server that is restored alone have to wait for the strong keys of its mesh, which a Raft group or a backend has. */
+function hasGroupToRejoin(survey: Survey, manifest: Manifest): boolean {
+  if (survey.backend !== undefined) return mayHaveSaves(survey, manifest)
+  return survey.log !== undefined && (survey.hasLastingPeer || mayHaveSaves(survey, manifest))
+}
+
+/** A server that is restored alone learns from its peers what the saves have seen since. A backend that has survived serves as well. */
+function lacksPeersForSaves(survey: Survey, manifest: Manifest): boolean {
+  return survey.backend === undefined && !survey.hasLastingPeer && mayHaveSaves(survey, manifest)
+}
+
+/** A command can read only one answer, so this question covers the original too. @throws RefusedError */
+function confirmPeers(context: CommandContext, manifest: Manifest, yes: boolean | undefined): Promise<void> {
+  const name = plain(manifest.server_id)
   context.stderr.write(
-    `${plain(manifest.server_id)} was the only lasting server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
+    `${name} was the only lasting server of its mesh, and without --whole-mesh it gets no saves back. Unless a peer has its later writes, the items that players have withdrawn since ${manifest.made_at} will exist twice. Restore it with --whole-mesh and --saves instead.\n`,
   )
-  await confirm(context, 'Has another lasting server joined since, and does that still run?', yes)
-  return log !== undefined
+  const question = `Has another lasting server joined since, does that still run, and has ${name} ended for good?`
+  return confirm(context, question, yes)
 }
 
 /** Returns the servers to retire, and the backend that holds the strong keys. @throws RefusedError if one of the mesh still answers, or the operator declines */

@@ -11,7 +11,7 @@ export async function confirm(
   throw new RefusedError('not confirmed, so nothing has changed. A script can pass --yes')
 }
 
-/** Asks on stderr, and returns whether the answer is yes. */
+/** Asks on stderr, and returns whether the answer is yes. That closes the standard input, so a command can ask only once. */
 export async function isAffirmed(context: CommandContext, question: string): Promise<boolean> {
   context.stderr.write(`${question} [y/N] `)
   let answer = ''
