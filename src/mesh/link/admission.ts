@@ -39,8 +39,8 @@ export interface AdmissionOptions {
   readonly hasDisk: (serverId: string) => boolean
   /** Called for a server that has never loaded its mesh, and is refused because another key has its name. */
   readonly onSuccessor: (hello: Hello, publicKey: Uint8Array) => void
-  /** Called for a server that is refused for the same reason, but has a copy of its mesh. */
-  readonly onLostKey: (serverId: string) => void
+  /** Called for a server that is refused for the same reason, but has loaded a mesh or begun one. */
+  readonly onLoadedNamesake: (hello: Hello) => void
   /** The server that writes as this replica was retired. */
   readonly isRetired: (replica: ReplicaId) => boolean
   /** See `Lineage.refusal`. */
@@ -155,7 +155,7 @@ export class Admission {
         return { reason: 'stopping', detail: 'its list of servers is out of date' }
       if (hello.features.includes(FIRST_LOAD_FEATURE))
         this.options.onSuccessor(hello, channel.remotePublicKey)
-      else this.options.onLostKey(hello.serverId)
+      else this.options.onLoadedNamesake(hello)
       const detail = `the name '${hello.serverId}' belongs to a server with ${this.describeOwner(hello.serverId)}`
       return { reason: 'name-in-use', detail }
     }

@@ -58,6 +58,8 @@ export interface LinkManagerOptions {
   readonly holdsName?: () => boolean
   /** Whether the server of that name is known to have a data directory. */
   readonly hasDisk?: (serverId: string) => boolean
+  /** Whether the replica is the one that the mesh has on record for its server. */
+  readonly isCurrent?: (replica: ReplicaId) => boolean
   /** Whether the server that writes as this replica was retired, as far as known. */
   readonly isRetired?: (replica: ReplicaId) => boolean
   /** Without it, restores of the whole mesh play no part in the admission. */

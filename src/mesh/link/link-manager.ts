@@ -137,7 +137,10 @@ export class LinkManager {
       refusedBy: () => options.refusedBy?.(),
       hasDisk: (serverId) => options.hasDisk?.(serverId) ?? false,
       onSuccessor: ({ features, serverId }, key) => this.successors.seen(serverId, features, key),
-      onLostKey: (serverId) => this.successors.seenWithoutKey(serverId),
+      // An empty server without peers counts as loaded too, but writes as a new replica.
+      onLoadedNamesake: ({ replicaId, serverId }) => {
+        if (options.isCurrent?.(replicaId)) this.successors.seenWithoutKey(serverId)
+      },
       isRetired: (replica) => options.isRetired?.(replica) ?? false,
       refusalByLineage: (hello, channel) =>
         options.unnamed?.refusal(hello, channel.remotePublicKey) ??

@@ -72,7 +72,7 @@ function remedyOfNameInUse({ by, member, serverId }: KnownRefusal, facts: Health
   const name = serverId || member?.serverId || '<its name>'
   const obstacle = replacements?.get(name)
   if (obstacle === undefined)
-    return `${stop} If the server has lost its key, run \`silo-mesh release ${name}\`.`
+    return `${stop} If the server has lost only its key, run \`silo-mesh release ${name}\`. If it has lost its data directory, make sure that the former process has ended, and ${howToReplace(facts, name)}.`
   return `${name} has returned with an empty data directory, and has not replaced its former self because ${obstacle}. Start it with its former directory if that still exists. Otherwise make sure that the former process has ended, and ${howToReplace(facts, name)}.`
 }
 
@@ -82,7 +82,7 @@ function howToReplace({ raft, replacements }: HealthFacts, name: string): string
   if (!raft) return retire
   const voters = raft.peers.flatMap(({ serverId, voter }) => (voter ? serverId : []))
   if (raft.groupId === '') return `run \`silo-mesh release ${name}\``
-  if (voters.length === 0 || keepsMajority(voters, [...(replacements?.keys() ?? [])])) return retire
+  if (voters.length === 0 || keepsMajority(voters, [name, ...(replacements?.keys() ?? [])])) return retire
   return `recover the Raft group, which has lost its majority: stop one server that still has it, run \`silo-mesh raft recover --accept-data-loss\` on that, and start it again. Then ${retire}`
 }
 

@@ -28,7 +28,7 @@ function admission(options: Partial<AdmissionOptions>): Admission {
     refusedBy: () => undefined,
     hasDisk: () => true,
     onSuccessor: () => undefined,
-    onLostKey: () => undefined,
+    onLoadedNamesake: () => undefined,
     isRetired: () => false,
     refusalByLineage: () => undefined,
     isTrusted: () => true,

@@ -233,6 +233,15 @@ t.test(
   },
 )
 
+t.test('an empty server without peers is not taken for one that has lost only its key', async (t) => {
+  const { mesh, nodes, startEmpty } = await servers(t)
+  mesh.crash('c')
+  await startEmpty('c', { peers: [] })
+  await mesh.pass(20_000)
+  t.match(findingsOf(nodes.a!, 'links')[0]!.remedy, '`silo-mesh members retire c`')
+  t.throws(() => nodes.a!.members.releaseName('c'), { code: 'CONFLICT', message: /members retire c/ })
+})
+
 t.test('a replacement that is still loading keeps its name from being retired', async (t) => {
   const { mesh, nodes, start } = await servers(t)
   mesh.crash('c')
