@@ -6,7 +6,8 @@
  * precedes a backup, and is answered with the saves that still need the node. `forget` restarts the game API, and `leave` makes the
  * second server depart. `machines` is answered with the operations that have named a machine. `version <number>` sets the
  * version that clients are told, and `version` alone brings the real one back. After `unguard <player>`, no server withholds that
- * player's insertions, as with a client of 0.10.0, so that a crash can leave a debt.
+ * player's insertions, as with a client of 0.10.0, so that a crash can leave a debt. After `problem <text>`, loads stay pending with that
+ * problem, as on a node without its mesh, until `problem` alone.
  */
 import { createInterface } from 'node:readline'
 import { serveGameApi } from '../src/game-api.js'
@@ -19,6 +20,7 @@ const { changeToken, greetAs, node, operations, pretend, stop, tokenFile, url } 
 )
 console.log(url)
 const unguarded = new Set<string>()
+let problem: string | undefined
 
 function heedUnguarded({ saves: { remote } }: MeshNode): void {
   const open = remote.open.bind(remote)
@@ -29,7 +31,14 @@ function heedUnguarded({ saves: { remote } }: MeshNode): void {
     })
 }
 
+function heedProblem({ saves: { remote } }: MeshNode): void {
+  const open = remote.open.bind(remote)
+  remote.open = (...load) => (problem ? undefined : open(...load))
+  remote.problemOf = () => problem
+}
+
 heedUnguarded(node)
+heedProblem(node)
 let second: MeshNode | undefined
 let holdId = ''
 const { meshHold } = adminAccess(node)
@@ -70,6 +79,11 @@ for await (const line of createInterface(process.stdin)) {
   if (line.startsWith('unguard ')) {
     unguarded.add(line.slice('unguard '.length))
     console.log('unguarded')
+    continue
+  }
+  if (line.startsWith('problem')) {
+    problem = /^problem (.+)/.exec(line)?.[1]
+    console.log('set')
     continue
   }
   if (line === 'forget') {

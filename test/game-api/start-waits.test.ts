@@ -1,14 +1,22 @@
-// A server that admits nobody ends every kind of load with the remedy.
+// A server that admits nobody tells every kind of load the remedy, and ends those that their game will repeat.
 
 import t, { type Test } from 'tap'
 import { RESTORED_ALONE_NAME } from '../../src/node/lifecycle/restored-directory.js'
+import { HandoverChannel } from '../../src/saves/handover/handover-channel.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json } from './virtual-game.js'
 
 const SAVE = { create: () => ({ bag: {} }), inventory: ({ bag }: { bag: Record<string, number> }) => bag }
 const GAME = { player: SAVE, chunk: SAVE }
 const OF_RESTORE = { code: 'NO_QUORUM', message: /restored without its mesh.*--whole-mesh/ }
-const OPEN = { op: 'saves.open', scope: { player: 'bob' } }
+const OPEN = { op: 'saves.open', scope: { player: 'bob' }, claimed: true }
+const RECALL = {
+  op: 'saves.recall',
+  holder: { client: 'game', instance: 'first' },
+  revision: '1',
+  waitedMs: 0,
+  takeOverAfterMs: 2_000,
+}
 
 /** The server `zone` starts again while it is cut off from its only peer. */
 async function alone(t: Test, how: 'restored' | 'empty') {
@@ -27,10 +35,10 @@ async function alone(t: Test, how: 'restored' | 'empty') {
   const { call } = gameOf(mesh, zone.node)
 
   /** Repeats an operation as a client does, until the answer is final or a minute is over. */
-  async function poll(operation: object): Promise<Json> {
+  async function poll(operation: object, everyMs = 250): Promise<Json> {
     let result = await call(operation)
-    for (let round = 0; round < 240 && (result.pending || result.claimInMs > 0); round++) {
-      await mesh.pass(250)
+    for (let ms = 0; ms < 60_000 && (result.pending || result.claimInMs > 0); ms += everyMs) {
+      await mesh.pass(everyMs)
       result = await call(operation)
     }
     return result
@@ -38,23 +46,48 @@ async function alone(t: Test, how: 'restored' | 'empty') {
   return { call, mark, mesh, poll, zone }
 }
 
-t.test('after a restore, the loads of the game API end with the remedy', async (t) => {
+t.test('after a restore, the logins of the game API end with the remedy', async (t) => {
   const { call, mark, mesh, poll } = await alone(t, 'restored')
   t.match(await poll(OPEN), { error: OF_RESTORE })
-  t.match(await poll({ ...OPEN, scope: { world: '0,0' }, claimed: true }), { error: OF_RESTORE })
-  const holder = { client: 'game', instance: 'first' }
-  const limits = { waitedMs: 0, takeOverAfterMs: 2_000, takeOverSilentAfterMs: 60_000 }
-  const recall = { op: 'saves.recall', session: mark, holder, revision: '1', ...limits }
-  t.match(await poll(recall), { error: OF_RESTORE })
+  t.match(await poll(OPEN, 20_000), { error: OF_RESTORE }, 'however slowly the game asks')
+  t.match(await poll({ ...RECALL, session: mark }), { error: OF_RESTORE })
 
   t.match(await call(OPEN), { pending: true }, 'the next login has a timeout of its own')
-  await mesh.pass(30_000)
-  t.match(await call(OPEN), { pending: true }, 'and so has the one after an abandoned login')
   mesh.heal()
-  t.match(await poll(OPEN), { mark: /^save2:/ })
+  t.match(await poll(OPEN), { mark: /^save\d:/ })
 })
 
-t.test('after a restore, so do logins, chunks and the edits of offline players', async (t) => {
+t.test('chunks and the players of an engine get the remedy, and open once the mesh is there', async (t) => {
+  const { call, mesh, poll } = await alone(t, 'restored')
+  const loads = [
+    { ...OPEN, claimed: false },
+    { ...OPEN, scope: { world: 'chest' }, claimed: false },
+    { ...OPEN, scope: { world: '0,0' } },
+  ]
+  for (const load of loads) t.same(await call(load), { pending: true })
+  await mesh.pass(30_000)
+  for (const load of [...loads, ...loads])
+    t.match(await call(load), { pending: true, problem: OF_RESTORE.message })
+  mesh.heal()
+  for (const load of loads) t.match(await poll(load), { mark: /^save\d:/ })
+})
+
+t.test('a server that admits nobody leaves the holder alone, and counts no silence', async (t) => {
+  const { call, mark, mesh, zone } = await alone(t, 'restored')
+  const asked = t.capture(HandoverChannel.prototype, 'ask', HandoverChannel.prototype.ask)
+  const recall = { ...RECALL, session: mark, timeoutMs: 60_000, takeOverSilentAfterMs: 20_000 }
+  await call(recall)
+  await mesh.pass(30_000)
+  t.ok((await call({ ...recall, waitedMs: 30_000 })).claimInMs > 0)
+  t.same(asked(), [])
+
+  mesh.heal()
+  await mesh.passUntil(zone.logIn('ann'))
+  t.ok((await call({ ...recall, waitedMs: 40_000 })).claimInMs > 0, 'the silence begins with the question')
+  t.ok(asked().some(({ args: [request] }) => request.holder !== undefined))
+})
+
+t.test('after a restore, the loads in the process of the node end with the remedy', async (t) => {
   const { mesh, zone } = await alone(t, 'restored')
   await t.rejects(mesh.passUntil(zone.logIn('ann')), OF_RESTORE)
   await t.rejects(mesh.passUntil(zone.loadChunk('0,0')), OF_RESTORE)
@@ -64,4 +97,5 @@ t.test('after a restore, so do logins, chunks and the edits of offline players',
 t.test('a new server that never meets its mesh fails the operation, and not the request', async (t) => {
   const { poll } = await alone(t, 'empty')
   t.match(await poll(OPEN), { error: { code: 'NO_QUORUM', message: /new data directory/ } })
+  t.match(await poll({ ...OPEN, claimed: false }, 20_000), { pending: true, problem: /new data directory/ })
 })

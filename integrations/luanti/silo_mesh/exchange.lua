@@ -101,7 +101,7 @@ local function count_held(meta, counted)
 	return held
 end
 
--- All chests get the same refusal at each visit, so it is logged only when it changes.
+-- All chests get the same refusal in each answer, so it is logged only when it changes.
 local last_refusal
 local function note_refusal(message)
 	if message and message ~= last_refusal then
@@ -129,6 +129,9 @@ local function open(state, meta, counted)
 	client.call(opening, function(result)
 		answer(state, function(present)
 			if result.pending then
+				if result.problem then
+					note_refusal(result.problem)
+				end
 				open(state, present, result.count)
 			elseif result.mark then
 				note_refusal(nil)
@@ -142,8 +145,6 @@ local function open(state, meta, counted)
 				store(state, present, result.mark, result.position, result.corrections)
 			elseif FINAL_ERRORS[result.error.code] then
 				begin_anew(state, present, result.error.message)
-			elseif result.error.code == "NO_QUORUM" then
-				note_refusal(result.error.message)
 			end
 		end)
 	end)

@@ -128,6 +128,12 @@ export const saveOperations = {
     },
     output: {
       pending,
+      problem: v.optional(
+        described(
+          v.string(),
+          'Beside pending, after timeoutMs: why this server admits nobody, with the remedy. The claimed save of a player fails with NO_QUORUM instead.',
+        ),
+      ),
       count: v.optional(
         described(
           v.array(itemOutput),
@@ -172,7 +178,7 @@ export const saveOperations = {
         const count = node.saves.remote
           .itemsToCount(scope)
           ?.map(({ item, text }) => writeItem(item, node, text))
-        return { pending: true as const, count }
+        return { pending: true as const, count, problem: node.saves.remote.problemOf(scope) }
       }
       if (!options.ifStranded) node.saves.remote.usedBy(session.mark, request.client!)
       return {

@@ -8,7 +8,7 @@ import type { SaveParts } from '../save-parts.js'
 
 /** The most saves whose wait is remembered. The one that a login has asked for least recently is forgotten first. */
 const MAX_WAITS = 16_384
-/** The delay after which a login asks again during a *hold*, in which a backup pauses all saves. */
+/** The delay after which a login asks again during a *hold*, in which a backup pauses all saves, or while this server admits nobody. */
 const HELD_MS = 100
 
 /** A login that has found its save open in a game which closes sessions on request. */
@@ -22,7 +22,7 @@ export interface WaitingLogin extends TakeOverLimits {
 
 interface Wait {
   readonly revision: string
-  /** When a login on this server first found that revision, or last found a backup's hold, in which no game can save. */
+  /** When a login on this server first found that revision, or was last kept from asking the holder. */
   sinceMs: number
   wasHeld: boolean
   isAsking: boolean
@@ -47,9 +47,10 @@ export class RemoteRecalls {
 
   /**
    * Asks the holder to close its session, and returns the time until the login may claim the save, or 0 if it may now.
+   * During a backup's hold, and while this server `admitsNobody`, the holder is not asked, so that time is not its silence.
    * @throws SaveOwnerUnavailableError once the login has waited for `timeoutMs`, LinkRefusedError
    */
-  recall(mark: SaveMark, login: WaitingLogin): number {
+  recall(mark: SaveMark, login: WaitingLogin, admitsNobody: boolean): number {
     const { holder, revision, takeOverSilentAfterMs, timeoutMs } = login
     const { scope } = mark.checkpoint
     // A server that cannot take the player must not end the session elsewhere.
@@ -61,7 +62,7 @@ export class RemoteRecalls {
         ? known
         : { revision, sinceMs: nowMs, wasHeld: false, isAsking: false, hasEnded: false }
     remember(this.waits, scope, wait, MAX_WAITS)
-    if (this.parts.moveGate.isClosing) {
+    if (admitsNobody || this.parts.moveGate.isClosing) {
       Object.assign(wait, { sinceMs: nowMs, wasHeld: true })
       return HELD_MS
     }

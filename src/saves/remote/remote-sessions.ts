@@ -240,9 +240,15 @@ export class RemoteSessions {
   recall(session: string, login: WaitingLogin): number {
     this.requireNotDeparting()
     const mark = this.parse(session)
-    // The holder is asked meanwhile, because the game counts this time as its silence.
-    this.startWaits.mustWait(mark.checkpoint.scope, login.timeoutMs)
-    return this.recalls.recall(mark, login)
+    const { scope } = mark.checkpoint
+    const isLogin = 'player' in scopeOfKey(scope)
+    const admitsNobody = this.startWaits.mustWait(scope, { isLogin, timeoutMs: login.timeoutMs })
+    return this.recalls.recall(mark, login, admitsNobody)
+  }
+
+  /** Why this server admits nobody, with the remedy, once the load of this scope has waited for its timeout. */
+  problemOf(scope: CheckpointScope): string | undefined {
+    return this.startWaits.problemOf(scopeKey(scope))?.message
   }
 
   /**
@@ -343,7 +349,10 @@ export class RemoteSessions {
       throw new ConflictError(`${key} has a session in the process of the node; close that first`)
     if (!options.ifStranded) this.requireNotDeparting()
     else if (!this.stranded.has(key)) throw new SaveInUseError(key, this.parts.serverId)
-    if (this.startWaits.mustWait(key, options.timeoutMs) || this.parts.moveGate.isClosing) return undefined
+    // An engine, which claims nothing, has let its player in already.
+    const isLogin = 'player' in scope && options.claimed === true && !options.ifStranded
+    if (this.startWaits.mustWait(key, { isLogin, timeoutMs: options.timeoutMs })) return undefined
+    if (this.parts.moveGate.isClosing) return undefined
     this.parts.admission.admit(key, [REMOTE_STORE])
     if (mark && !options.accept) {
       const checkpoint = mark.kind === 'manual' ? mark : mark.checkpoint

@@ -4,35 +4,52 @@ import { type SaveParts, UNMET_MESH } from '../save-parts.js'
 
 /** The most saves whose wait is remembered. The one that was asked for least recently is forgotten first. */
 const MAX_WAITS = 65_536
-/** A game asks several times a second, so a request after such a pause is that of another login. */
-const GIVEN_UP_MS = 5_000
+
+interface WaitingLoad {
+  readonly timeoutMs: number
+  /**
+   * Whether a player is waiting to be let in, and can try again. Any other load goes on past its timeout, because a game does not
+   * open a chunk or the inventory of a playing player again after a failure.
+   */
+  readonly isLogin: boolean
+}
 
 /**
- * Limits how long the logins of games in other processes wait for a server that admits nobody yet. Such a game repeats its request for as long
- * as the answer is pending, so the node has to keep the time.
+ * Times the loads of games in other processes while this server admits nobody yet. Such a game repeats its request for as long as the
+ * answer is pending, so the node has to keep the time. A slow game looks like one that has given up and begun again, so a login
+ * inherits the time of an abandoned one.
  */
 export class StartWaits {
-  private readonly waits = new Map<string, { readonly untilMs: number; readonly askedMs: number }>()
+  /** When the load of each scope times out. */
+  private readonly deadlinesMs = new Map<string, number>()
 
   constructor(private readonly parts: SaveParts) {}
 
-  /** Returns whether the login has to ask again. @throws NoQuorumError once it has waited for `timeoutMs` */
-  mustWait(scope: string, timeoutMs: number): boolean {
-    const { awaitsStrongKeys, hasMetMesh, host, noStrongKeys, startEndsMs } = this.parts
+  /** Returns whether the game has to ask again. @throws NoQuorumError once a login has waited for `timeoutMs` */
+  mustWait(scope: string, { isLogin, timeoutMs }: WaitingLoad): boolean {
+    const { awaitsStrongKeys, hasMetMesh, startEndsMs } = this.parts
     if (hasMetMesh() && !awaitsStrongKeys()) {
-      this.waits.clear()
+      this.deadlinesMs.clear()
       return false
     }
-    const nowMs = host.environment.clock.monotonicMs()
-    const known = this.waits.get(scope)
     // Every start has this wait, so the timeout begins only once the start is over (invariant F14).
-    const untilMs =
-      known && nowMs - known.askedMs < GIVEN_UP_MS ? known.untilMs : Math.max(nowMs, startEndsMs) + timeoutMs
-    remember(this.waits, scope, { untilMs, askedMs: nowMs }, MAX_WAITS)
-    // A NotRunningError would fail the whole request, which a client repeats without end.
-    const error = nowMs >= untilMs && (hasMetMesh() ? noStrongKeys() : new NoQuorumError(UNMET_MESH))
+    const untilMs = this.deadlinesMs.get(scope) ?? Math.max(this.nowMs(), startEndsMs) + timeoutMs
+    remember(this.deadlinesMs, scope, untilMs, MAX_WAITS)
+    const error = isLogin && this.problemOf(scope)
     if (!error) return true
-    this.waits.delete(scope)
+    this.deadlinesMs.delete(scope)
     throw error
+  }
+
+  /** The error that has the remedy, once the load of this scope has waited for its timeout. */
+  problemOf(scope: string): Error | undefined {
+    const untilMs = this.deadlinesMs.get(scope)
+    if (untilMs === undefined || this.nowMs() < untilMs) return undefined
+    // A NotRunningError would fail the whole request, which a client repeats without end.
+    return this.parts.hasMetMesh() ? this.parts.noStrongKeys() : new NoQuorumError(UNMET_MESH)
+  }
+
+  private nowMs(): number {
+    return this.parts.host.environment.clock.monotonicMs()
   }
 }

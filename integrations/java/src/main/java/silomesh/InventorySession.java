@@ -85,6 +85,8 @@ public final class InventorySession implements AutoCloseable {
     private volatile String awaitedServer;
     /** The other server that the node is asking for the save, and that may well be about to answer. */
     private volatile String askedServer;
+    /** Why the node admits nobody, with the remedy, once it has kept this session waiting for ten seconds. */
+    private volatile String nodeProblem;
 
     InventorySession(
             SiloMeshClient client,
@@ -145,13 +147,18 @@ public final class InventorySession implements AutoCloseable {
 
     /**
      * A sentence for the player while the session is being opened. If another server has to hand the save over, the sentence
-     * names it from the node's first answer on, and says that it is away once the node has tried for ten seconds. Any thread may ask.
+     * names it from the node's first answer on, and says that it is away once the node has tried for ten seconds. After that
+     * time it also has the remedy for a node that lacks its mesh. Any thread may ask.
      */
     public Optional<String> whyNotReady() {
         String away = awaitedServer;
         String asked = askedServer;
+        String problem = nodeProblem;
         if (!isOpening()) {
             return Optional.empty();
+        }
+        if (problem != null) {
+            return Optional.of("This inventory cannot use the storages yet: " + problem + ".");
         }
         if (away != null) {
             return Optional.of("This inventory can use the storages again once server " + away + " is back.");
@@ -583,6 +590,7 @@ public final class InventorySession implements AutoCloseable {
         fields.putAll(ofSaver);
         UnaryOperator<Map<String, Object>> fieldsAfter = pending -> {
             askedServer = serverAskedFor(loaded, pending);
+            nodeProblem = (String) pending.get("problem");
             return withHeld(fields, pending, loaded);
         };
         context.poll("saves.open", fieldsAfter, Map.of(), ASK_AGAIN_MS,
@@ -640,6 +648,7 @@ public final class InventorySession implements AutoCloseable {
 
     private void opened(Stamp loaded, Map<String, Object> result) {
         askedServer = null;
+        nodeProblem = null;
         saver.opened();
         if (hasEnded()) {
             return;

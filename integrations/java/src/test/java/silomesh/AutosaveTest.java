@@ -180,6 +180,16 @@ final class AutosaveTest extends NodeFixture {
     }
 
     @Test
+    void aChestTellsWhyItsNodeAdmitsNobodyAndOpensLater() throws Exception {
+        command("problem check the peers");
+        InventorySession session = InventorySession.open(mesh, Scope.world("early"), null, gems(1));
+        until(() -> session.whyNotReady().orElseThrow().endsWith("yet: check the peers."));
+        command("problem");
+        await(session.ready());
+        assertEquals(Optional.empty(), session.whyNotReady());
+    }
+
+    @Test
     void aSaveOfThisServerNamesNoServerToWaitFor() throws Exception {
         Pocket pocket = gems(64);
         await(open(mesh, Scope.player("home"), pocket).storage("home").insert(GEM, 10));
