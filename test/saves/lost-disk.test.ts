@@ -83,7 +83,7 @@ for (const [kind, ending] of [
     await until(session.save())
     mesh.cutDatabase('lost')
     await until(session.storage('vault').take(ORE, 7))
-    session.storage('vault').insert(GEM, 30)
+    session.storage('shop').insert(GEM, 30)
     await mesh.pass(200)
     destroy()
 
@@ -96,14 +96,64 @@ for (const [kind, ending] of [
       t.same(ann.state.bag, { [GEM]: 60, [ORE]: 7 }, login)
       await until(ann.session.close())
     }
-    t.same([vault(GEM), vault(ORE)], [40n, 93n])
-    t.same(told, [`7 ${ORE} vault`, `-30 ${GEM} vault`])
+    t.same([vault(GEM), vault(ORE), world.keeper.storage('shop').quantity(GEM)], [10n, 93n, 30n])
+    t.same(told, [`7 ${ORE} vault`, `-30 ${GEM} shop`])
     t.same(
       refundsOn(server.node),
-      [`silo-mesh saves give ${GEM} 30 --player ann --from vault`],
+      [`silo-mesh saves give ${GEM} 30 --player ann --from shop`],
       'the insertion may have been a payment',
     )
   })
+
+for (const when of ['at the login', 'during play'] as const)
+  t.test(
+    `a refund is only what the inventory has paid, and spares the items of others: ${when}`,
+    async (t) => {
+      const { destroy, keeper, lost, mesh, next, retire, until } = await network(t)
+      const shops = ['bakery', 'smithy']
+      for (const shop of shops) keeper.storage(shop).deposit(GEM, 500)
+      const { session, state } = await until(lost.logIn('ann'))
+      mesh.cutDatabase('lost')
+      state.bag[GEM]! += 300
+      session.storage('bakery').insert(GEM, 350)
+      session.storage('smithy').insert(GEM, 50)
+      await mesh.pass(200)
+      destroy()
+
+      if (when === 'at the login') await retire()
+      let ann = await until(next.logIn('ann')).catch(() => undefined)
+      while (!ann) ann = await until(next.logIn('ann')).catch(() => undefined)
+      if (when === 'during play') await retire()
+      await until(ann.session.save())
+      await mesh.pass(3_000)
+      t.same(refundsOn(next.node), [`silo-mesh saves give ${GEM} 50 --player ann --from bakery`])
+      t.same(
+        [ann.state.bag[GEM] ?? 0, ...shops.map((shop) => keeper.storage(shop).quantity(GEM))],
+        [50, 550n, 500n],
+      )
+    },
+  )
+
+t.test('a trade needs no refund, and the log has the commands that a report lacks', async (t) => {
+  const { destroy, lost, mesh, next, retire, until } = await network(t)
+  const { session } = await until(lost.logIn('ann'))
+  mesh.cutDatabase('lost')
+  await until(
+    session.storage('vault').trade([
+      { item: GEM, insert: 30 },
+      { item: ORE, take: 5 },
+    ]),
+  )
+  for (let shop = 0; shop < 7; shop++) session.storage(`shop-${shop}`).insert(GEM, 1)
+  await mesh.pass(200)
+  destroy()
+
+  await until((await retire()).logIn('ann'))
+  t.match(refundsOn(next.node), Array(5).fill(/ 1 --player ann --from shop-/))
+  t.match(coreOf(next.node).losses.messages('doubled'), [
+    /needs no refund, for 30 minecraft:gem in vault\..* and 2 more, which the log has$/,
+  ])
+})
 
 for (const ending of ['retire', 'replace'] as const)
   t.test(`a chunk loads without an operator, whether it has unsaved moves or not: ${ending}`, async (t) => {

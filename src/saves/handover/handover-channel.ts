@@ -37,9 +37,9 @@ const MAX_CONTROL_ANSWER_BYTES = 4_096
  */
 export class HandoverChannel {
   readonly notices: LentNotices
+  readonly keptPayments: KeptPayments
   private readonly requests: PeerRequests<HandoverAnswer>
   private readonly lostLogs: LostLogs
-  private readonly keptPayments: KeptPayments
 
   constructor(
     private readonly parts: SaveParts,

@@ -4,7 +4,7 @@ import { callHost } from '../../base/util/host-callback.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { correctionsOf, type FinishedHandover, isOfOutdatedSave } from '../core/handover.js'
 import type { SaveCorrection, SaveReconciliation } from '../core/save-correction.js'
-import { type LostInsertion, lostInsertionsOf } from '../core/save-envelope.js'
+import { type LostInsertion, lostInsertionsOf, type SaveDebt } from '../core/save-envelope.js'
 import { isAcceptedBy, type SaveMark } from '../core/save-mark.js'
 import type { CheckedSaveOptions } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
@@ -20,6 +20,7 @@ const LOGIN_WAIT_MS = 500
 export interface InheritingSession {
   readonly key: string
   readonly signal: AbortSignal
+  readonly inventory: { debts(): SaveDebt[] }
   /** Enters corrections into the live state, synchronously, and has it saved soon. */
   correctLate(corrections: readonly SaveCorrection[]): void
   /** See `undoByTake`. */
@@ -48,6 +49,8 @@ export class InheritedMarks {
   lostInsertions: readonly LostInsertion[] = []
   /** One for each carried mark whose handover is under way. */
   private readonly pauses = new Map<SaveMark, HandoverPauses>()
+  /** The debts that each late correction has left, since `undoByTake` may pay them before a save is stored. */
+  private readonly debtsAfter = new WeakMap<FinishedHandover, readonly SaveDebt[]>()
 
   constructor(
     private readonly parts: SaveParts,
@@ -118,6 +121,8 @@ export class InheritedMarks {
     const fresh = this.unsaved.filter((outcome) => outcomes.includes(outcome))
     this.unsaved = this.unsaved.filter((outcome) => !outcomes.includes(outcome))
     for (const outcome of fresh) {
+      const debts = this.debtsAfter.get(outcome) ?? this.session.inventory.debts()
+      this.channel.keptPayments.stored(outcome.mark, debts)
       void this.channel.ask({ step: 'release', mark: outcome.mark, offset: 0 })
       this.announce(outcome)
     }
@@ -159,6 +164,7 @@ export class InheritedMarks {
     const insertions = insertionsOf(handover)
     this.lostInsertions = [...this.lostInsertions, ...insertions]
     this.session.correctLate(correctionsOf(handover))
+    this.debtsAfter.set(handover, this.session.inventory.debts())
     await this.undoLostInsertions(insertions)
   }
 
