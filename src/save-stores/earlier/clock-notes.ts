@@ -9,7 +9,7 @@ import { WRONG_FROM_MS } from '../../base/util/checked-clock.js'
 import type { ListedCopy, SaveHistory, Timeline } from './save-history.js'
 
 const NOTES_ID = 'silo-mesh:clocks'
-/** A server renews its note with each sweep, so only the latest few matter. */
+/** Those with the latest dates hold the longest, and among those the earliest times spare the most. */
 const MAX_NOTES = 16
 /** The length of a copy's id, which is all that a table has room for. */
 const ID_DIGITS = 12
@@ -32,7 +32,7 @@ export class ClockNotes {
     const id = Math.max(0, timeMs).toString(16).padStart(ID_DIGITS, '0')
     await history.add([{ saveId: NOTES_ID, id, timeMs: latestMs, json: '{}' }], signal)
     const surplus = (await this.list())
-      .toSorted((one, other) => other.timeMs - one.timeMs || writerMsOf(other) - writerMsOf(one))
+      .toSorted((one, other) => other.timeMs - one.timeMs || writerMsOf(one) - writerMsOf(other))
       .slice(MAX_NOTES)
       .map((note) => ({ saveId: NOTES_ID, id: note.id }))
     if (surplus.length > 0) await history.remove(surplus, signal)

@@ -29,11 +29,13 @@ t.test('a stored note holds until a copy with a later date has expired', async (
   t.equal(await notes.earliestPresentMs(50 * DAY_MS, 43 * DAY_MS), Number.POSITIVE_INFINITY, 'in the future')
 })
 
-t.test('only a server that is behind leaves notes, and the latest 16 stay', async (t) => {
+t.test('only a server that is behind leaves notes, and the 16 that spare the most stay', async (t) => {
   const { notes, sweep } = storeWith(100)
   await (await sweep()).noteIfBehind(100 * DAY_MS - HOUR_MS + 1)
   t.same(await notes(), [])
   for (let hour = 0; hour < 30; hour++) await (await sweep()).noteIfBehind(10 * DAY_MS + hour * HOUR_MS)
   t.equal((await notes()).length, 16)
-  t.equal(await (await sweep()).earliestPresentMs(100 * DAY_MS, 93 * DAY_MS), 10 * DAY_MS + 14 * HOUR_MS)
+  t.equal(await (await sweep()).earliestPresentMs(100 * DAY_MS, 93 * DAY_MS), 10 * DAY_MS)
+  await (await sweep()).noteIfBehind(2 * DAY_MS)
+  t.equal(await (await sweep()).earliestPresentMs(100 * DAY_MS, 93 * DAY_MS), 2 * DAY_MS, 'after a reboot')
 })
