@@ -134,26 +134,32 @@ for (const when of ['at the login', 'during play'] as const)
     },
   )
 
-t.test('a trade needs no refund, and the log has the commands that a report lacks', async (t) => {
-  const { destroy, lost, mesh, next, retire, until } = await network(t)
-  const { session } = await until(lost.logIn('ann'))
-  mesh.cutDatabase('lost')
-  await until(
-    session.storage('vault').trade([
-      { item: GEM, insert: 30 },
-      { item: ORE, take: 5 },
-    ]),
-  )
-  for (let shop = 0; shop < 7; shop++) session.storage(`shop-${shop}`).insert(GEM, 1)
-  await mesh.pass(200)
-  destroy()
+t.test(
+  'a report names what may have been traded, and the log has the commands that a report lacks',
+  async (t) => {
+    const { destroy, lost, mesh, next, retire, until } = await network(t)
+    const { session } = await until(lost.logIn('ann'))
+    mesh.cutDatabase('lost')
+    await until(
+      session.storage('vault').trade([
+        { item: GEM, insert: 30 },
+        { item: ORE, take: 5 },
+      ]),
+    )
+    for (let shop = 0; shop < 7; shop++) session.storage(`shop-${shop}`).insert(GEM, 1)
+    await mesh.pass(200)
+    destroy()
 
-  await until((await retire()).logIn('ann'))
-  t.match(refundsOn(next.node), Array(5).fill(/ 1 --player ann --from shop-/))
-  t.match(coreOf(next.node).losses.messages('doubled'), [
-    /needs no refund, for 30 minecraft:gem in vault\..* and 2 more, which the log has$/,
-  ])
-})
+    await until((await retire()).logIn('ann'))
+    t.match(
+      refundsOn(next.node),
+      Array(5).fill(/ (1 --player ann --from shop-|30 --player ann --from vault)/),
+    )
+    t.match(coreOf(next.node).losses.messages('doubled'), [
+      /got 5 minecraft:ore from vault, so refund nothing that was traded for that\..* and 3 more, which the log has$/,
+    ])
+  },
+)
 
 for (const ending of ['retire', 'replace'] as const)
   t.test(`a chunk loads without an operator, whether it has unsaved moves or not: ${ending}`, async (t) => {

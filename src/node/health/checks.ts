@@ -415,7 +415,7 @@ export const CHECKS = {
     if (saves?.doubled)
       yield warning(
         saves.doubled,
-        'Take doubled items back and give lost ones again, as with the commands `storage withdraw` and `storage deposit`, and find out why any save that it names is behind. `silo-mesh saves dismiss` then lists all such reports, and ends this finding.',
+        'Run the commands that a report names, each only once. If it names none, take doubled items back and give lost ones again, as with `storage withdraw` and `storage deposit`, and find out why the save is behind. `silo-mesh saves dismiss` then lists all such reports, and ends this finding.',
       )
     if (!saves?.worst) return
     const { problem, scope, unsavedMs } = saves.worst

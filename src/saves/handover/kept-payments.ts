@@ -11,7 +11,7 @@ import type { SaveParts } from '../save-parts.js'
 
 /** The most saves whose corrections wait to be stored. The oldest is forgotten first. */
 const MAX_REMEMBERED = 16_384
-/** More commands or trades would not fit into a report. The log has all of them. */
+/** More commands or takes would not fit into a report. The log has all of them. */
 const MAX_LISTED = 5
 
 /**
@@ -42,21 +42,21 @@ export class KeptPayments {
     this.unstored.delete(text)
     const insertions = paidInsertions(corrections, debts)
     if (insertions.length === 0) return
-    const trades = insertions.filter((each) => hasTakeBeside(each, corrections))
-    const refunds = insertions.filter((each) => !trades.includes(each)).map((each) => refundOf(scope, each))
+    const takes = corrections.filter((each) => each.amount > 0n && sharesStorage(each, insertions))
+    const refunds = insertions.map((each) => refundOf(scope, each))
     const sentences = [
       `server ${owner} has lost its data, so the last insertions of ${scope} stay in their storages, and the save is charged for them`,
       'No item is lost, but the save lacks whatever else they have paid for',
     ]
-    if (trades.length > 0)
+    // The tallies do not say whether a take and an insertion were one trade.
+    if (takes.length > 0)
       sentences.push(
-        `The save has got its takes from the same storage, which shows a trade that needs no refund, for ${listed(trades.map(describe))}`,
+        `The save has got ${listed(takes.map(describe))}, so refund nothing that was traded for that`,
       )
-    if (refunds.length > 0)
-      sentences.push(
-        `Unless the game has made up for it, refund what was a payment after the logout, with ${listed(refunds)}`,
-      )
-    const fields = { scope, serverId: owner, insertions, refunds }
+    sentences.push(
+      `Unless the game has made up for it, refund what was a payment after the logout, with ${listed(refunds)}`,
+    )
+    const fields = { scope, serverId: owner, insertions, takes, refunds }
     this.parts.outdated.reportLoss('doubled', fields, sentences.join('. '))
   }
 }
@@ -77,8 +77,8 @@ function paidInsertions(
   })
 }
 
-function hasTakeBeside({ storage, world }: SaveCorrection, corrections: readonly SaveCorrection[]): boolean {
-  return corrections.some((each) => each.amount > 0n && each.storage === storage && each.world === world)
+function sharesStorage({ storage, world }: SaveCorrection, others: readonly SaveCorrection[]): boolean {
+  return others.some((each) => each.storage === storage && each.world === world)
 }
 
 function refundOf(scope: string, { amount, item, storage, world }: SaveCorrection): string {
@@ -87,7 +87,7 @@ function refundOf(scope: string, { amount, item, storage, world }: SaveCorrectio
 }
 
 function describe({ amount, item, storage }: SaveCorrection): string {
-  return `${-amount} ${item} in ${storage}`
+  return `${amount} ${item} from ${storage}`
 }
 
 function listed(entries: readonly string[]): string {
