@@ -16,6 +16,7 @@ import { printJson, printTable } from '../../terminal/output.js'
 import { plain } from '../../terminal/visible.js'
 import type { TimedOptions } from '../commands/common.js'
 import { ItemDisplay } from '../item-display.js'
+import { type Difference, stillDue, watchPauses } from './restore-guards.js'
 
 export interface RestoreStorageOptions extends TimedOptions {
   readonly world?: string
@@ -28,13 +29,6 @@ interface Held {
   /** The item's full text, which a deposit needs because the key of a large item is only a hash. */
   readonly text: string
   readonly quantity: bigint
-}
-
-interface Difference {
-  readonly key: string
-  readonly text: string
-  readonly now: bigint
-  readonly inBackup: bigint
 }
 
 /**
@@ -93,16 +87,21 @@ export async function restoreStorage(
     `This creates and destroys items. Whatever players have taken since ${manifest.made_at} stays with them.\n`,
   )
   await confirm(context, `Put ${plain(storage)} back?`, options.yes)
-  const notice = { ...place, backup_ms: isoDateMs(manifest.made_at)!, changes: differences.length }
+  const left = stillDue(differences, await compare(client, place, held ?? [], timeoutMs))
+  const notice = { ...place, backup_ms: isoDateMs(manifest.made_at)!, changes: left.length }
+  const requireNoPause = watchPauses(environment.clock)
   await client.call('restore_notice', { ...notice, timeout_ms: timeoutMs }, 2 * timeoutMs)
   const by = RESTORE_BY + manifest.made_at
   // Withdrawals can fail, so they come first: a failed run has then created nothing.
-  for (const { inBackup, key, now } of differences.filter((each) => each.now > each.inBackup)) {
+  for (const { inBackup, key, now } of left.filter((each) => each.now > each.inBackup)) {
+    requireNoPause()
     const change = { ...place, item: key, amount: `${now - inBackup}`, by, timeout_ms: timeoutMs }
     await client.call('withdraw', { ...change, mode: 'backed' }, 2 * timeoutMs)
   }
-  for (const { inBackup, now, text } of differences.filter((each) => each.now < each.inBackup))
+  for (const { inBackup, now, text } of left.filter((each) => each.now < each.inBackup)) {
+    requireNoPause()
     await client.call('deposit', { ...place, item: text, amount: `${inBackup - now}`, by })
+  }
   report(true, `${plain(storage)} is back at ${manifest.made_at}; the ledger lists the changes under ${by}`)
 }
 

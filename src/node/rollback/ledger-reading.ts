@@ -26,7 +26,7 @@ import type { RollbackAccess } from '../access/rollback.js'
 import { THRESHOLDS } from '../health/checks.js'
 import type { Cover, Planner, Selection } from './core/planner.js'
 import type { RestoreNotice } from './core/restores.js'
-import { isUnread } from './core/unread-restores.js'
+import { unreadAmong } from './core/unread-restores.js'
 import { cutLedger, duplicatesOf } from './cut-ledger.js'
 import type { Doubt } from './doubts.js'
 import type { RestoreNotices } from './restore-notices.js'
@@ -96,7 +96,7 @@ export class LedgerReading {
       lines: [...fed, ...unfed],
       nowMs: this.parts.core.environment.clock.wallMs(),
     }
-    const unread = notices.since(this.serverId, sinceMs).filter((notice) => isUnread(notice, sources))
+    const unread = unreadAmong(notices.since(this.serverId, sinceMs), sources)
     return { fed: isFed ? fed : undefined, unfed, unread }
   }
 

@@ -47,9 +47,14 @@ export class RestoreNotices {
     return notices
   }
 
-  /** Differs between two calls if a member has announced a restore in between. */
-  countSince(sinceMs: number): number {
-    return this.core.view.knownServers().flatMap((server) => this.since(server, sinceMs)).length
+  /** Returns a test of whether a restore has been announced since this call, even by a member that has left again. */
+  watch(): () => boolean {
+    const { environment, view } = this.core
+    const sinceMs = environment.clock.wallMs()
+    const countOf = (server: string) => this.since(server, sinceMs).length
+    const before = new Map(view.knownServers().map((server) => [server, countOf(server)]))
+    return () =>
+      [...before.keys(), ...view.knownServers()].some((server) => countOf(server) > (before.get(server) ?? 0))
   }
 
   /** Records can only be looked up by name, so they are numbered within their day. */

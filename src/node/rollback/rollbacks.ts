@@ -87,12 +87,10 @@ export class Rollbacks {
 
   /** Returns a check that no rollback and no restore of a storage has begun since. That throws a ConflictError. */
   private basisOf({ basis }: PlanIndex): (present: PlanIndex) => void {
-    const notices = new RestoreNotices(this.node)
-    const draftedMs = this.core.environment.clock.wallMs()
-    const restores = notices.countSince(draftedMs)
+    const hasRestoreBegun = new RestoreNotices(this.node).watch()
     return (present) => {
       if (present.basis !== basis) throw changedMeanwhile()
-      if (notices.countSince(draftedMs) !== restores)
+      if (hasRestoreBegun())
         throw new ConflictError('a storage was restored meanwhile: repeat the command to see what remains')
     }
   }

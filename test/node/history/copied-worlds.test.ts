@@ -326,9 +326,9 @@ async function robbedBank(t: Test) {
   const notice = { storage: 'bank', world: undefined, backupMs, changes: 1 }
   return {
     ...found,
-    announce: () => mesh.passUntil(new RestoreNotices(mine).announce(notice, LIMIT)),
-    giveBack: () =>
-      mine.storage('bank').deposit(DIAMOND, 50, { by: `restore:${new Date(backupMs).toISOString()}` }),
+    announce: (node = mine) => mesh.passUntil(new RestoreNotices(node).announce(notice, LIMIT)),
+    giveBack: (node = mine, item: string = DIAMOND) =>
+      node.storage('bank').deposit(item, 50, { by: `restore:${new Date(backupMs).toISOString()}` }),
   }
 }
 
@@ -347,17 +347,22 @@ t.test('a rollback does not repeat a restore whose lines a crash has lost', asyn
   await announce()
   await mesh.passUntil(giveBack().reached('LOCAL'))
   mesh.crash('mine')
-  await startMine()
+  const restarted = await startMine()
   await mesh.pass(60_000)
   await t.rejects(rollBack(STEVE), { code: 'CONFLICT' })
+  await announce(restarted)
+  giveBack(restarted, 'dirt')
+  await mesh.pass(60_000)
+  await t.rejects(rollBack(STEVE), { code: 'CONFLICT' }, 'also after a repeat that changes another item')
   t.equal(desk.storage('bank').quantity(DIAMOND), 100n)
 })
 
-t.test('a draft is refused if a restore has begun since', async (t) => {
-  const { announce, desk, giveBack, mesh } = await robbedBank(t)
+t.test('a draft is refused if a restore has begun since, although its server has left', async (t) => {
+  const { announce, desk, giveBack, leave, mesh } = await robbedBank(t)
   const draft = await mesh.passUntil(new Rollbacks(desk).draft(STEVE, LIMIT))
   await announce()
   giveBack()
+  await leave()
   await t.rejects(mesh.passUntil(draft.run(LIMIT)), { message: /a storage was restored meanwhile/ })
   await mesh.pass(2_000)
   t.equal(desk.storage('bank').quantity(DIAMOND), 100n)

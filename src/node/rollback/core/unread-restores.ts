@@ -3,8 +3,10 @@ import type { LedgerLine } from '../../../durable/ledger/entry.js'
 import { overlaps, type ServerHistory } from '../../../history/core/server-history.js'
 import { type RestoreNotice, restoreOf, storageKey } from './restores.js'
 
-/** A restore that has written nothing for so long has ended. Each of its steps has a shorter timeout by default. */
-const IDLE_MS = 60_000
+/** A restore gives up after such a pause between two of its changes. */
+export const MAX_RESTORE_PAUSE_MS = 30_000
+/** A restore that has written nothing for so long has ended. */
+const IDLE_MS = 2 * MAX_RESTORE_PAUSE_MS
 
 /** What has been read of the history of one server name. */
 export interface ReadSources extends Pick<ServerHistory, 'missing' | 'parts' | 'spans'> {
@@ -17,11 +19,23 @@ export interface ReadSources extends Pick<ServerHistory, 'missing' | 'parts' | '
   readonly nowMs: number
 }
 
-/** Whether an announced restore may have made changes, or may yet make some, that are not among the lines. */
-export function isUnread(notice: RestoreNotice, sources: ReadSources): boolean {
+/** Those of one server's restores that may have made changes, or may yet make some, which are not among the lines. */
+export function unreadAmong(notices: readonly RestoreNotice[], sources: ReadSources): RestoreNotice[] {
+  return notices.filter((notice) => {
+    // The lines of a repeat must not stand in for those that the first attempt has lost.
+    const repeats = notices.filter(
+      (each) => each.timeMs > notice.timeMs && storageKey(each) === storageKey(notice),
+    )
+    return isUnread(notice, Math.min(...repeats.map(({ timeMs }) => timeMs)), sources)
+  })
+}
+
+function isUnread(notice: RestoreNotice, untilMs: number, sources: ReadSources): boolean {
   const made = sources.lines
     .flatMap((line) => restoreOf(line) ?? [])
-    .filter(({ backupMs, timeMs }) => backupMs === notice.backupMs && timeMs >= notice.timeMs)
+    .filter(
+      ({ backupMs, timeMs }) => backupMs === notice.backupMs && timeMs >= notice.timeMs && timeMs < untilMs,
+    )
     .filter((restore) => storageKey(restore) === storageKey(notice))
   if (new Set(made.map(({ item }) => item)).size >= notice.changes) return false
   // A restore that has failed halfway lacks lines too, which only a whole history can tell.
