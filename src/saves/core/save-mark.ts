@@ -107,11 +107,12 @@ export function isFenced(mark: SaveMark): boolean {
 
 /**
  * Whether `SessionOptions.accept`, which lets one save be loaded without reconciliation, names this save. The save may have
- * been fenced since.
+ * been fenced since, and the check for a failover gives a closed one another session id too.
  */
 export function isAcceptedBy(accept: string | undefined, mark: SaveMark): boolean {
   const named = parseSaveMark(accept)
-  return named !== undefined && fenced(named).text === fenced(mark).text
+  if (named?.kind !== 'embedded' || mark.kind !== 'embedded') return named?.text === mark.text
+  return named.checkpoint.text === mark.checkpoint.text && named.isClean === mark.isClean
 }
 
 /** Returns undefined unless the value is an intact mark. */
