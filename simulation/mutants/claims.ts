@@ -22,6 +22,7 @@ interface SnapshotsInternals {
   readonly parts: SaveParts
   readonly version: number | undefined
   announceLogout(mark: SaveMark): void
+  confirmLogout(save: { readonly mark: SaveMark }): void
 }
 
 const internals = ClosedClaim.prototype as unknown as Internals
@@ -90,20 +91,23 @@ export const claimMutants: readonly Mutant[] = [
     name: 'a-claim-takes-a-later-version-of-the-game',
     apply: (run) =>
       run.override(SaveNumbers.prototype, 'recordLogout', (record) => {
-        return function (this: SaveNumbers, logout) {
-          record.call(this, { ...logout, gameVersion: 0 })
+        return function (this: SaveNumbers, logout, stage) {
+          record.call(this, { ...logout, gameVersion: 0 }, stage)
         }
       }),
   },
   {
     ...common,
     name: 'a-claim-takes-a-save-that-carries-marks',
-    apply: (run) =>
-      run.override(SessionSnapshots.prototype as unknown as SnapshotsInternals, 'announceLogout', () => {
+    apply: (run) => {
+      const snapshots = SessionSnapshots.prototype as unknown as SnapshotsInternals
+      run.override(snapshots, 'announceLogout', () => {
         return function (this: SnapshotsInternals, mark) {
           this.parts.numbers.recordLogout({ mark, gameVersion: this.version ?? 0 })
         }
-      }),
+      })
+      run.override(snapshots, 'confirmLogout', () => () => undefined)
+    },
   },
   {
     ...common,

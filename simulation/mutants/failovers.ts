@@ -25,8 +25,8 @@ export const failoverMutants: readonly Mutant[] = [
     name: 'a-witness-does-not-read-its-own-store',
     apply: (run) =>
       run.override(RecentSaves.prototype, 'testify', (testify) => {
-        return async function (this: RecentSaves, scope, signal) {
-          const testimony: Testimony = await testify.call(this, scope, signal)
+        return async function (this: RecentSaves, ...request) {
+          const testimony: Testimony = await testify.call(this, ...request)
           const lastLogin = testimony.writes.findLast(({ previousMs }) => previousMs === undefined)
           return { ...testimony, found: lastLogin?.follows }
         }
@@ -37,8 +37,8 @@ export const failoverMutants: readonly Mutant[] = [
     name: 'lost-writes-of-any-age-pass-for-a-failover',
     apply: (run) =>
       run.override(Witnesses.prototype, 'ask', (ask) => {
-        return async function (this: Witnesses, server, scope, signal) {
-          const testimony: Testimony | undefined = await ask.call(this, server, scope, signal)
+        return async function (this: Witnesses, ...request) {
+          const testimony: Testimony | undefined = await ask.call(this, ...request)
           return testimony && { ...testimony, writes: testimony.writes.map((each) => ({ ...each, atMs: 0 })) }
         }
       }),

@@ -83,14 +83,16 @@ export interface SaveParts extends CheckpointParts {
   readonly sendMovesTo: (server: string) => void
   /** Sends the moves so far to all servers ahead of their round, once they are durable, because a player may turn up anywhere. */
   readonly spreadMoves: () => void
-  /** Fetches the numbers of saves that are still on their way from the servers which answer in time. */
-  readonly learnNumbers: (timeoutMs: number) => Promise<unknown>
+  /** Fetches the numbers of saves that are still on their way from the servers which answer in time, and returns whether all heard ones have. */
+  readonly learnNumbers: (timeoutMs: number) => Promise<boolean>
   readonly storeLimiter: StoreLimiter
   /** Spreads a rush of logins or autosaves over several turns. */
   readonly pacer: Pacer
   readonly linkTo: (server: string) => PeerLink | undefined
   /** The other servers that seem to be running. */
   readonly heardServers: () => readonly string[]
+  /** The other servers that have not announced a stop. One that is silent may only be cut off. */
+  readonly unstoppedServers: () => readonly string[]
   /** The members that run an earlier release than this one. */
   readonly serversBefore: (release: string) => readonly string[]
   /** @throws LinkRefusedError while the mesh refuses this server */

@@ -1,9 +1,11 @@
 // A failover that loses its last second locks nobody out, and whatever only looks like one stays refused (U23).
 
 import t, { type Test } from 'tap'
+import { MessageType } from '../../src/base/codec/message-type.js'
 import type { SaveReconciliation } from '../../src/index.js'
 import { coreOf } from '../../src/node/internals.js'
 import type { SerialisedSave } from '../../src/save-stores/save-slot.js'
+import { SaveNumbers } from '../../src/saves/handover/save-numbers.js'
 import { TestMesh } from '../../src/testing.js'
 import { findingsOf } from '../findings.js'
 
@@ -152,7 +154,7 @@ t.test('a lost take and an unpaid insertion are named with their commands', asyn
   for (const command of commands) t.match(finding?.message, command)
 })
 
-t.test('nothing is named before the corrected save is stored, and never twice', async (t) => {
+t.test('no move is named for certain before the corrected save is stored, and none twice', async (t) => {
   const { ann, logIn, players, reports, servers, until } = await network(t)
   servers.a.node.storage('bank').deposit(COIN, 7)
   const failOver = players.standby()
@@ -165,7 +167,7 @@ t.test('nothing is named before the corrected save is stored, and never twice', 
     return set(id, save)
   }
   await t.rejects(logIn('c'))
-  t.notMatch(JSON.stringify(findingsOf(servers.c.node, 'saves')), /storage deposit bank/)
+  t.notMatch(JSON.stringify(findingsOf(servers.c.node, 'saves')), /To reverse that/)
   await until((await logIn('b')).session.close())
   t.equal(reports.length, 1)
   failOver()
@@ -344,6 +346,7 @@ for (const [name, why] of [
     await mesh.pass(10_000)
     const error = await until(servers.c.logIn('ann')).catch((error) => error)
     t.match(error, refusal(why))
+    await t.rejects(until(servers.c.logIn('ann')), refusal(why), 'a further attempt does not spoil the mark')
     await t.resolves(until(servers.c.logIn('ann', { accept: error.mark })))
   })
 
@@ -355,3 +358,256 @@ t.test('the save is refused while a server of 1.0.0 runs, which would not answer
   coreOf(servers.c.node).view.membersBefore = () => ['b']
   await t.rejects(count('c'), refusal(/server b runs a version that cannot say/))
 })
+
+for (const bob of ['elsewhere', 'new', 'saving again'] as const)
+  t.test(`a restored dump is refused if the only other player that it lacks is ${bob}`, async (t) => {
+    const { ann, count, logIn, mesh, players, until, visit } = await network(t)
+    await until(ann.session.close())
+    if (bob !== 'new') await visit('a', 0, 'bob')
+    const restore = players.standby()
+    await visit('b', 10)
+    await mesh.pass(7_000)
+    const { session, state } = await logIn(bob === 'elsewhere' ? 'a' : 'b', 'bob')
+    if (bob !== 'saving again') await until(session.close())
+    await mesh.pass(500)
+    restore()
+    if (bob === 'saving again') {
+      state.bag[COIN] = 101
+      await until(session.save())
+    }
+    await mesh.pass(1_000)
+    await t.rejects(count('c'), refusal(/more than a few seconds/))
+  })
+
+t.test('a loss that a session has mended does not count against a later failover', async (t) => {
+  const { ann, count, logIn, mesh, players, until, visit } = await network(t)
+  await until(ann.session.close())
+  const { session, state } = await logIn('a', 'bob')
+  const saveCoins = (coins: number) => {
+    state.bag[COIN] = coins
+    return until(session.save())
+  }
+  const failOver = players.standby()
+  await saveCoins(101)
+  failOver()
+  await saveCoins(102)
+  await mesh.pass(7_000)
+  await saveCoins(103)
+  const failOverAgain = players.standby()
+  await visit('b', 10)
+  failOverAgain()
+  await mesh.pass(1_000)
+  t.same(await count('c'), [90, 10])
+})
+
+t.test('a second failover that loses the corrected save is refused as such', async (t) => {
+  const { ann, count, mesh, players, until, visit } = await network(t)
+  await until(ann.session.close())
+  const failOver = players.standby()
+  await visit('b', 10)
+  failOver()
+  await mesh.pass(7_000)
+  await visit('c')
+  failOver()
+  await mesh.pass(1_000)
+  await t.rejects(count('c'), refusal(/two failovers/))
+})
+
+/** Ann banks 10 coins and logs out, and the store loses that. */
+async function lostLogout(t: Test) {
+  const world = await network(t)
+  const failOver = world.players.standby()
+  world.ann.session.storage('bank').insert(COIN, 10)
+  await world.until(world.ann.session.close())
+  await world.mesh.pass(500)
+  failOver()
+  return world
+}
+
+/** Until the test ends, no server records that a logout is stored, as if it had crashed just before. */
+function onlyAnnounceLogouts(t: Test): void {
+  const { recordLogout } = SaveNumbers.prototype
+  SaveNumbers.prototype.recordLogout = function (logout, stage) {
+    if (!stage?.isStored) recordLogout.call(this, logout)
+  }
+  t.teardown(() => {
+    SaveNumbers.prototype.recordLogout = recordLogout
+  })
+}
+
+for (const end of ['crashed', 'stopped'])
+  t.test(`a save whose logout was lost is not taken over from a server that has ${end}`, async (t) => {
+    const { count, mesh, servers, until } = await lostLogout(t)
+    if (end === 'crashed') mesh.crash('a')
+    else await until(servers.a.stop())
+    await mesh.pass(3_000)
+    const error = await until(servers.c.logIn('ann')).catch((error) => error)
+    t.match(error, refusal(/server a, which knows what it lacks, is away/))
+    await t.rejects(count('b'), refusal(/is away/))
+    await t.resolves(until(servers.c.logIn('ann', { accept: error.mark })))
+  })
+
+t.test('such a save is corrected once its server is no longer cut off', async (t) => {
+  const { count, mesh } = await lostLogout(t)
+  for (const other of ['b', 'c']) mesh.cut('a', other)
+  await mesh.pass(61_000)
+  await t.rejects(count('c'), refusal(/is away/))
+  mesh.heal()
+  await mesh.pass(30_000)
+  t.same(await count('c'), [90, 10])
+})
+
+t.test('a logout that was only announced does not prevent a take-over', async (t) => {
+  const { ann, count, mesh, players } = await network(t)
+  const set = players.set.bind(players)
+  players.set = () => {
+    throw new Error('the database is away')
+  }
+  ann.session.close().catch(() => undefined)
+  await mesh.pass(500)
+  mesh.crash('a')
+  players.set = set
+  await mesh.pass(3_000)
+  t.same(await count('c'), [100, 0])
+})
+
+t.test('a slow owner that has announced a logout is awaited, also on a store without claims', async (t) => {
+  onlyAnnounceLogouts(t)
+  const { mesh, servers, until } = await lostLogout(t)
+  const { saves } = servers.a.node
+  const receive = saves.receive.bind(saves)
+  let requests = 0
+  // It answers the fence, and then nothing.
+  saves.receive = (server, type, tuple) => {
+    if (type !== MessageType.saveRequest || requests++ === 0) receive(server, type, tuple)
+  }
+  const login = servers.c.logIn('ann')
+  await mesh.pass(5_000)
+  saves.receive = receive
+  t.same((await until(login)).state.bag, { [COIN]: 90 })
+})
+
+t.test('each command names a storage that has made the move', async (t) => {
+  const { ann, logIn, mesh, players, reports, servers, until } = await network(t)
+  const gems = { guild: 60, own: 1 }
+  for (const [id, amount] of Object.entries(gems)) servers.a.node.storage(id).deposit('game:gem', amount)
+  const failOver = players.standby()
+  ann.state.bag[COIN] = 150
+  ann.session.storage('bank').insert(COIN, 149)
+  ann.session.storage('tip').insert(COIN, 1)
+  for (const [id, amount] of Object.entries(gems))
+    await until(ann.session.storage(id).take('game:gem', amount))
+  await until(ann.session.close())
+  failOver()
+  await logIn('c')
+  await mesh.pass(100)
+  t.same(
+    reports[0]?.uncorrected?.map(({ command }) => command),
+    [
+      'silo-mesh storage withdraw bank game:coin 50',
+      'silo-mesh storage deposit guild game:gem 60',
+      'silo-mesh storage deposit own game:gem 1',
+    ],
+  )
+})
+
+for (const [kinds, ending] of [
+  [27, /game:kind26 64`$/],
+  [60, / 64`, the last \d+ of the commands in the log$/],
+] as const)
+  t.test(`the report of ${kinds} lost takes has only whole commands, and counts the rest`, async (t) => {
+    const { ann, logIn, mesh, players, servers, until } = await network(t)
+    const items = Array.from({ length: kinds }, (_, number) => `game:kind${number}`)
+    for (const item of items) servers.a.node.storage('kit').deposit(item, 64)
+    const failOver = players.standby()
+    for (const item of items) await until(ann.session.storage('kit').take(item, 64))
+    await until(ann.session.close())
+    failOver()
+    await logIn('c')
+    await mesh.pass(100)
+    const [report = ''] = coreOf(servers.c.node).losses.messages('doubled')
+    t.match(report, ending)
+    t.equal(report.match(/ 64`/g)!.length + Number(/the last (\d+)/.exec(report)?.[1] ?? 0), kinds)
+  })
+
+t.test('a lost take is named although the answer to the corrected save is lost', async (t) => {
+  const { ann, count, logIn, mesh, players, servers, until } = await network(t)
+  servers.a.node.storage('bank').deposit(COIN, 7)
+  const failOver = players.standby()
+  await until(ann.session.storage('bank').take(COIN, 7))
+  await until(ann.session.close())
+  failOver()
+  const set = players.set.bind(players)
+  players.set = (id, save) => {
+    if (save.mark.includes(':mark1:c:')) {
+      players.set = set
+      mesh.cutDatabase('c')
+    }
+    return set(id, save)
+  }
+  await t.rejects(logIn('c'))
+  mesh.heal()
+  await mesh.pass(5_000)
+  t.same(await count('b'), [100, 0])
+  t.match(
+    NAMES.flatMap((name) => coreOf(servers[name].node).losses.messages('doubled')),
+    [/Only if no server has named them .* `silo-mesh storage deposit bank game:coin 7`$/],
+  )
+})
+
+for (const name of ['a', 'c'] as const)
+  t.test(`the moves of a new player whose saves were all lost are named once on ${name}`, async (t) => {
+    const { count, mesh, players, reports, servers, visit } = await network(t)
+    const failOver = players.standby()
+    await visit('a', 80, 'nina')
+    failOver()
+    await mesh.pass(1_000)
+    t.same(await count(name, 'nina'), [100, 80])
+    await visit('b', 0, 'nina')
+    t.match(reports, [{ uncorrected: [{ command: 'silo-mesh storage withdraw bank game:coin 80' }] }])
+    t.match(findingsOf(servers[name].node, 'saves'), [{ message: /first saves of player:nina are gone/ }])
+  })
+
+t.test('a player who is deleted after a longer stay begins anew without a report', async (t) => {
+  const { ann, count, players, reports, until } = await network(t)
+  ann.session.storage('bank').insert(COIN, 10)
+  await until(ann.session.close())
+  players.delete('ann')
+  t.same([await count('a'), reports], [[100, 10], []])
+})
+
+for (const bystander of ['stopped', 'restarted after a crash'])
+  t.test(`a save that no move has followed loads although another server has ${bystander}`, async (t) => {
+    const { ann, count, mesh, players, servers, start, until } = await network(t)
+    if (bystander === 'stopped') await until(servers.b.stop())
+    ann.session.storage('bank').insert(COIN, 10)
+    await until(ann.session.save())
+    const failOver = players.standby()
+    await until(ann.session.close())
+    failOver()
+    await mesh.pass(3_000)
+    if (bystander !== 'stopped') {
+      mesh.crash('b')
+      servers.b = await start('b')
+      await mesh.pass(10_000)
+    }
+    t.same(await count('c'), [90, 10])
+  })
+
+t.test(
+  'a save that seems idle waits for a server that is cut off, which may have had a session',
+  async (t) => {
+    const { ann, count, mesh, players, until, visit } = await network(t)
+    await visit('b', 0, 'bob')
+    const failOver = players.standby()
+    await until(ann.session.close())
+    for (const other of ['a', 'c']) mesh.cut('b', other)
+    await visit('b', 10)
+    failOver()
+    await mesh.pass(30_000)
+    await t.rejects(count('c'), { code: 'SAVE_OWNER_UNAVAILABLE' })
+    mesh.heal()
+    await mesh.pass(30_000)
+    t.same(await count('c'), [90, 10])
+  },
+)

@@ -50,6 +50,9 @@ for (const kind of ['player', 'chunk'] as const)
     async (t) => {
       const { goBack, mesh, start, visit, zones } = await twoSessions(t, kind)
       await goBack()
+      // A running server that has stored the later save would show this to be a failover.
+      mesh.crash('second')
+      zones[1] = await start('second')
       mesh.crash('third')
       zones[2] = await start('third')
       const refusal = await visit(2).catch((error) => error)

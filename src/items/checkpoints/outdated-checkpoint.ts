@@ -8,6 +8,7 @@ import {
   itemsToCount,
   judgeByCheckpoint,
   type NetMove,
+  type StorageMove,
   takeBack,
 } from './core/lacked-moves.js'
 import { readLackedLines } from './lacked-lines.js'
@@ -56,7 +57,7 @@ async function lackedMoves(parts: CheckpointParts, checkpoint: MarkFacts): Promi
   )
 }
 
-function remainingOf({ amount, item, storage, world }: NetMove): RemainingItems {
+function remainingOf({ amount, item, storage, world }: StorageMove): RemainingItems {
   const [deposited, withdrawn] = amount > 0n ? [amount, 0n] : [0n, -amount]
   return jsonSafe({ by: undefined, world, storage, item, deposited, withdrawn })
 }

@@ -127,7 +127,7 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
             () => undefined,
           ),
         ),
-      ),
+      ).then((reads) => reads.every(({ status }) => status === 'fulfilled')),
     storeLimiter: new StoreLimiter(environment.scheduler),
     pacer: new Pacer(environment.scheduler, SNAPSHOTS_PER_TURN),
     hasDisk: config.dataDir !== undefined,
@@ -175,6 +175,8 @@ function saveParts(core: NodeCore, parts: CheckpointParts): SaveParts {
     freedIds: new FreedIds(parts),
     linkTo,
     heardServers,
+    unstoppedServers: () =>
+      view.otherServers().filter((server) => gossip.membership.status(server) !== 'left'),
     serversBefore: (release) => view.membersBefore(release),
     replicated: async (name, timeoutMs, inBeat) => {
       const partition = core.partition(name)

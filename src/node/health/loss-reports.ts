@@ -3,13 +3,12 @@ import type { Logger } from '../../base/model/logger.js'
 import type { Environment } from '../../base/ports/environment.js'
 import { readTextFile, writeTextFile } from '../../base/util/text-file.js'
 import { isoTime } from '../../base/util/time-text.js'
-import type { Finding, Losses } from '../../saves/handover/outdated-saves.js'
+import { type Finding, type Losses, MAX_LOSS_LENGTH } from '../../saves/handover/outdated-saves.js'
 
 const FILE_NAME = 'losses.json'
 /** Beyond this number the oldest reports are only counted. */
 const MAX_REPORTS = 1_024
-const MAX_MESSAGE_LENGTH = 2_048
-const MAX_FILE_BYTES = 8 * MAX_REPORTS * MAX_MESSAGE_LENGTH
+const MAX_FILE_BYTES = 8 * MAX_REPORTS * MAX_LOSS_LENGTH
 
 const storedReports = v.pipe(
   v.string(),
@@ -88,7 +87,7 @@ export class LossReports implements Losses {
   add(kind: Finding, message: string): void {
     const { stored } = this
     const atMs = Math.round(this.environment.clock.wallMs())
-    stored.reports.push({ kind, at_ms: atMs, message: message.slice(0, MAX_MESSAGE_LENGTH) })
+    stored.reports.push({ kind, at_ms: atMs, message: message.slice(0, MAX_LOSS_LENGTH) })
     if (stored.reports.length > MAX_REPORTS) {
       stored.reports.shift()
       stored.omitted += 1

@@ -3,7 +3,7 @@ import { MessageType } from '../../base/codec/message-type.js'
 import { MAX_PARTED_BYTES, type WireTuple } from '../../base/codec/wire-value.js'
 import { withTimeLimit } from '../../base/util/time-limit.js'
 import { PeerRequests } from '../../mesh/link/peer-requests.js'
-import type { Testimony } from '../core/lost-saves.js'
+import type { LossTimes, Testimony } from '../core/lost-saves.js'
 import type { SaveParts } from '../save-parts.js'
 import { RecentSaves } from './recent-saves.js'
 import { STORE_LIMIT_MS } from './token-service.js'
@@ -39,11 +39,12 @@ export class Witnesses {
   }
 
   /** Resolves to undefined if the server, which may be this one, or its store does not answer. */
-  ask(server: string, scope: string, signal: AbortSignal): Promise<Testimony | undefined> {
+  ask(server: string, scope: string, signal: AbortSignal, loss?: LossTimes): Promise<Testimony | undefined> {
     const { instanceId, linkTo, serverId } = this.parts
-    if (server === serverId) return this.testify(scope)
+    if (server === serverId) return this.testify(scope, loss)
     const id = `${instanceId.slice(0, 12)}${this.asked++}`
-    const send = () => linkTo(server)?.sendControl(encodeMessage(requestToTuple({ id, scope })))
+    const send = () =>
+      linkTo(server)?.sendControl(encodeMessage(requestToTuple({ id, scope, loss }, this.nowMs())))
     return this.requests.ask({
       server,
       key: id,
@@ -59,12 +60,12 @@ export class Witnesses {
     if (type === MessageType.witnessAnswer) {
       const { id, testimony } = answerFromTuple(tuple, this.nowMs())
       this.requests.answered(server, id, testimony)
-    } else if (this.answering < MAX_ANSWERING) void this.reply(server, requestFromTuple(tuple))
+    } else if (this.answering < MAX_ANSWERING) void this.reply(server, requestFromTuple(tuple, this.nowMs()))
   }
 
-  private async reply(server: string, { id, scope }: WitnessRequest): Promise<void> {
+  private async reply(server: string, { id, loss, scope }: WitnessRequest): Promise<void> {
     this.answering += 1
-    const testimony = await this.testify(scope)
+    const testimony = await this.testify(scope, loss)
     this.answering -= 1
     if (!testimony) return
     const message = encodeMessage(answerToTuple(id, testimony, this.nowMs()), MAX_PARTED_BYTES)
@@ -73,10 +74,10 @@ export class Witnesses {
     else link?.sendControl(message)
   }
 
-  private testify(scope: string): Promise<Testimony | undefined> {
+  private testify(scope: string, loss: LossTimes | undefined): Promise<Testimony | undefined> {
     const { host, logger } = this.parts
     return withTimeLimit(host.environment.scheduler, STORE_LIMIT_MS, (signal) =>
-      this.recent.testify(scope, signal),
+      this.recent.testify(scope, signal, loss),
     ).catch((error: unknown) => {
       logger.info({ scope, cause: String(error) }, 'a store has not said whether it has lost a save')
       return undefined

@@ -98,6 +98,8 @@ export type FinishedHandover =
       readonly isTallied?: true
       /** Set if the corrections come from the ledgers, because a failover has lost the later saves. */
       readonly uncorrected?: readonly UncorrectedMove[]
+      /** Set if that failover has lost all saves of a new player. `mark` is then the first of them. */
+      readonly isAnew?: true
     }
   /** The moves that followed the mark can never be determined. */
   | {

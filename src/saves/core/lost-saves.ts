@@ -5,6 +5,7 @@
 
 import { judgeByCheckpoint, type LineJudge } from '../../items/checkpoints/core/lacked-moves.js'
 import type { FinishedHandover } from './handover.js'
+import type { Openings } from './openings.js'
 import type { SaveMark } from './save-mark.js'
 import { isBehind, type SaveNumber } from './save-number.js'
 
@@ -38,10 +39,18 @@ export interface Testimony {
   readonly writes: readonly StoredWrite[]
   /** The text of the checkpoint that it has just read in its own store. It reads only if it has writes. */
   readonly found: string | undefined
-  /** Whether that store also lacks a write of another player, which lies more than `MAX_LOST_MS` from these. */
+  /** Whether that store also lacks a write of another player, which lies more than `MAX_LOST_MS` from the loss in the request. */
   readonly lacksMore: boolean
   /** Whether its undo log still follows the last write. */
   readonly isUnreconciled: boolean
+  /** The running time of the latest mark that a move of this player has followed in this process. */
+  readonly movedAfterMs: number | undefined
+}
+
+/** When the writes of a player were lost, so that any server can tell whether the store lacks much earlier or later ones. */
+export interface LossTimes extends Pick<StoredWrite, 'atMs' | 'savedMs'> {
+  /** A wall time that is no later than the save which has remained. The other two times are those of the last lost write. */
+  readonly keptMs: number
 }
 
 /** The writes that have followed a save, and that its store has lost. */
@@ -52,6 +61,8 @@ export interface LostSaves {
   readonly sessions: readonly SaveMark[]
   /** Every server that has answered. */
   readonly asked: readonly string[]
+  /** Whether the witnesses know that no move has followed the save, so that their ledgers have nothing to add. */
+  readonly isIdle: boolean
 }
 
 /** An outdated save, with the numbers that the mesh has recorded for its player. */
@@ -62,7 +73,7 @@ export interface OutdatedCopy {
 }
 
 const UNKNOWN = 'no running server shows that a failover has lost all later saves within a few seconds'
-const TOO_LONG = 'the store lacks more than a few seconds of writes'
+const TOO_LONG = 'the store lacks more than a few seconds of writes, as after a restore or two failovers'
 const BURDENED = {
   deal: 'a lost save had a deal, whose other side may be stored',
   correction: 'its correction after a failover was lost too',
@@ -82,15 +93,14 @@ export function judgeLoss(
   testimonies: ReadonlyMap<string, Testimony>,
 ): LostSaves | string {
   const all = [...testimonies.values()].flatMap(({ writes }) => writes)
-  const writes = descendantsOf(copy.mark, all)
+  const writes = descendantsOf(copy.mark.checkpoint.text, all)
   if (writes.length === 0) return UNKNOWN
   const witnesses = [...testimonies].filter(([server]) => writes.some(({ mark }) => mark.owner === server))
   const differing = witnesses.find(([, { found }]) => found !== copy.mark.checkpoint.text)
   if (differing) return `server ${differing[0]} finds another save in its store`
-  const times = writes.map(({ atMs }) => atMs)
-  const firstMs = Math.min(...times)
-  if (Math.max(...times) - firstMs > MAX_LOST_MS || witnesses.some(([, { lacksMore }]) => lacksMore))
+  if (spanOf(writes) > MAX_LOST_MS || [...testimonies.values()].some(({ lacksMore }) => lacksMore))
     return TOO_LONG
+  const firstMs = Math.min(...writes.map(({ atMs }) => atMs))
   const others = all.filter((write) => !writes.includes(write))
   if (hasUnexplainedSession(copy, writes, others, firstMs)) return UNKNOWN
   for (const { burden } of writes) if (burden !== 'none') return BURDENED[burden]
@@ -98,12 +108,47 @@ export function judgeLoss(
     const { mark } = own.at(-1)!
     return isUnreconciled && !mark.isClean ? [mark] : []
   })
-  return { writes, sessions, asked: [...testimonies.keys()] }
+  // The moves that have followed an open save are known only to the process that has gone on with its session.
+  const isSeamless = copy.mark.isClean || writes[0]!.previousMs !== undefined
+  const isIdle = isSeamless && !hasMoved([copy.mark, ...writes.map(({ mark }) => mark)], testimonies)
+  return { writes, sessions, asked: [...testimonies.keys()], isIdle }
 }
 
-/** Whether both name the same writes, and the later has no witness that the earlier lacks. */
+/**
+ * Returns the saves of a player who has none in the store, if they all lie within the time that a failover loses. A session that may
+ * still run stores its save again, and has lost nothing.
+ */
+export function judgeFirstLoss(
+  recorded: readonly SaveNumber[],
+  testimonies: ReadonlyMap<string, Testimony>,
+): LostSaves | undefined {
+  const answers = [...testimonies.values()]
+  const all = answers.flatMap(({ writes }) => writes)
+  const writes = descendantsOf(undefined, all)
+  const last = writes.at(-1)
+  if (!last || writes.length < all.length || isBehind(last, recorded)) return undefined
+  if (spanOf(writes) > MAX_LOST_MS || writes.some(({ burden }) => burden !== 'none')) return undefined
+  if (answers.some(({ found, isUnreconciled }) => found !== undefined || isUnreconciled)) return undefined
+  const marks = writes.map(({ mark }) => mark)
+  return { writes, sessions: [], asked: [...testimonies.keys()], isIdle: !hasMoved(marks, testimonies) }
+}
+
+/** `openings` are those of the save that has remained. */
+export function timesOfLoss(openings: Openings, { writes }: LostSaves): LossTimes {
+  const { atMs, savedMs } = writes.at(-1)!
+  return { keptMs: earliestTimeOf(openings, writes[0]), savedMs, atMs }
+}
+
+/** A wall time that is no later than the save with these openings. `successor` is the write that has replaced it. */
+export function earliestTimeOf({ entries }: Openings, successor: StoredWrite | undefined): number {
+  const { sinceMs, untilMs = sinceMs } = entries.at(-1)!
+  return successor?.previousMs ?? untilMs
+}
+
+/** Whether both name the same writes, and the later has no witness or first move that the earlier lacks. */
 export function isSameLoss(earlier: LostSaves, later: LostSaves): boolean {
   const marksOf = ({ writes }: LostSaves) => writes.map(({ mark }) => mark.text).join('\n')
+  if (earlier.isIdle && !later.isIdle) return false
   return marksOf(earlier) === marksOf(later) && later.asked.every((server) => earlier.asked.includes(server))
 }
 
@@ -122,9 +167,22 @@ export function judgeByLostSaves(outdated: SaveMark, { asked, writes }: LostSave
   }
 }
 
+/** Whether a move has followed any of these marks on its server. */
+function hasMoved(marks: readonly SaveMark[], testimonies: ReadonlyMap<string, Testimony>): boolean {
+  return marks.some(({ checkpoint, owner }) => {
+    const movedAfterMs = testimonies.get(owner)?.movedAfterMs
+    return movedAfterMs !== undefined && movedAfterMs >= checkpoint.madeMs
+  })
+}
+
+function spanOf(writes: readonly StoredWrite[]): number {
+  const times = writes.map(({ atMs }) => atMs)
+  return Math.max(...times) - Math.min(...times)
+}
+
 /** Each write comes after the one that it has replaced. A write that a server has forgotten cuts off all that have followed it. */
-function descendantsOf(mark: SaveMark, all: readonly StoredWrite[]): StoredWrite[] {
-  const reached = new Set([mark.checkpoint.text])
+function descendantsOf(origin: string | undefined, all: readonly StoredWrite[]): StoredWrite[] {
+  const reached = new Set([origin])
   const found: StoredWrite[] = []
   for (const checkpoint of reached)
     for (const write of all.filter(({ follows }) => follows === checkpoint)) {

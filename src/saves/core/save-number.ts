@@ -1,6 +1,7 @@
 import { SaveDamagedError } from '../../base/model/errors.js'
 import { ANCESTRY_TEXT, type Ancestry, parseAncestry, printAncestry } from './ancestry.js'
 import type { Openings } from './openings.js'
+import type { SaveMark } from './save-mark.js'
 
 /** How long the mesh keeps the number of a save after its last login, and an operator's acceptance of an older copy. */
 export const NUMBER_KEPT_MS = 30 * 24 * 60 * 60 * 1000
@@ -19,6 +20,11 @@ export interface SaveNumber {
   readonly ancestry?: Ancestry | undefined
 }
 
+/** The last save of a session, which its store has acknowledged. */
+export interface StoredLogout extends SaveNumber {
+  readonly mark: SaveMark
+}
+
 export function numberOfOpenings(openings: Openings | undefined): SaveNumber | undefined {
   return openings && { line: openings.id, number: openings.entries.at(-1)!.number }
 }
@@ -26,6 +32,17 @@ export function numberOfOpenings(openings: Openings | undefined): SaveNumber | u
 /** Whether a later session of the same line has stored a save. One without a number never is behind. */
 export function isBehind(own: SaveNumber | undefined, recorded: readonly SaveNumber[]): boolean {
   return own !== undefined && recorded.some(({ line, number }) => line === own.line && number > own.number)
+}
+
+/** Whether the save's own session has stored a logout since. */
+export function precedesLogout(
+  { checkpoint, owner }: SaveMark,
+  own: SaveNumber | undefined,
+  logouts: readonly StoredLogout[],
+): boolean {
+  return logouts
+    .filter(({ line, number }) => line === own?.line && number === own.number)
+    .some(({ mark }) => mark.owner === owner && mark.checkpoint.madeMs > checkpoint.madeMs)
 }
 
 /** The form in which a game in another process stores the number. */

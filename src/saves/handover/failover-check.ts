@@ -10,9 +10,12 @@ import { type LackedLines, readLackedLines } from '../../items/checkpoints/lacke
 import {
   isSameLoss,
   judgeByLostSaves,
+  judgeFirstLoss,
   judgeLoss,
+  type LossTimes,
   type LostSaves,
   type Testimony,
+  timesOfLoss,
 } from '../core/lost-saves.js'
 import type { Openings } from '../core/openings.js'
 import { openingsOfSave, takeOverFactsOf } from '../core/save-envelope.js'
@@ -49,14 +52,31 @@ export type FailoverVerdict =
   /** The store or a witness has changed meanwhile, so the login has to read again. */
   | { readonly kind: 'changed' }
 
-/** Whether a login may correct this save if it is outdated. A chunk has no lines for its deals, and an accepted save loads as it is. */
+/** What the running servers say about a player's saves. */
+type Inquiry =
+  | {
+      readonly kind: 'answered'
+      readonly testimonies: ReadonlyMap<string, Testimony>
+      /** Whether this server now has the number of every session, which a server that is cut off could withhold. */
+      readonly hasAllNumbers: boolean
+    }
+  | { readonly kind: 'silent' | 'too-old'; readonly server: string }
+
+/** Whether the servers remember their writes of this save. A chunk has no lines for its deals. */
+export function hasWitnesses(options: CheckedSaveOptions, scope: string): boolean {
+  return (
+    'player' in scopeOfKey(scope) &&
+    options.onlyMeshStore === true &&
+    !options.isOpaque &&
+    shelfOf(options.read) !== undefined
+  )
+}
+
+/** Whether a login may correct this save if it is outdated. An accepted save loads as it is. */
 export function mayFollowFailover(parts: SaveParts, options: CheckedSaveOptions, mark: SaveMark): boolean {
   return (
     mark.kind === 'embedded' &&
-    'player' in scopeOfKey(mark.checkpoint.scope) &&
-    options.onlyMeshStore === true &&
-    !options.isOpaque &&
-    shelfOf(options.read) !== undefined &&
+    hasWitnesses(options, mark.checkpoint.scope) &&
     !isAcceptedBy(options.accept, mark) &&
     !parts.acceptances.covers(mark.checkpoint, { isOutdated: true })
   )
@@ -80,8 +100,10 @@ export class FailoverCheck {
     if (!openings) return this.refuse(mark, 'it does not say which sessions it has had')
     if (loaded.isTakeOver && this.parts.isHeard(mark.owner))
       throw this.unavailable(mark, mark.owner, `server ${mark.owner} has not handed it over`)
+    if (loaded.isTakeOver)
+      return this.refuse(mark, `server ${mark.owner}, which knows what it lacks, is away`)
     // The lost saves may have had the corrections of that mark, which no line shows.
-    if (loaded.isTakeOver || takeOverFactsOf(loaded.state, mark.checkpoint.scope).carried.length > 0)
+    if (takeOverFactsOf(loaded.state, mark.checkpoint.scope).carried.length > 0)
       return this.refuse(mark, 'it still waits for the moves of a server that was away')
     const number = numberOfOpenings(openings)!
     const lost = await this.findLost(mark, number)
@@ -93,9 +115,11 @@ export class FailoverCheck {
     if (!(await this.loader.swap(loaded.state, mark, swapped))) return { kind: 'changed' }
     await this.undoUnsavedMoves(lost)
 
-    const { doubts, moves } = await this.readLines(mark, openings, lost)
+    const { doubts, moves } = lost.isIdle
+      ? { doubts: [], moves: [] }
+      : await this.readLines(mark, startOfLines(mark, openings, lost), lost)
     // A server may have returned since the first inquiry, and the store may have failed over again.
-    const again = await this.findLost(mark, number)
+    const again = await this.findLost(mark, number, timesOfLoss(openings, lost))
     if (typeof again === 'string') return this.refuse(swapped, again)
     if (!isSameLoss(lost, again)) return { kind: 'changed' }
     const away = doubts.filter(({ isAway }) => isAway).map(({ serverId }) => serverId)
@@ -109,27 +133,62 @@ export class FailoverCheck {
     return { kind: 'lost', mark: swapped, lost: { moves, outnumbering } }
   }
 
+  /**
+   * Returns the moves of a new player whose saves a failover has lost altogether, with the first of those saves. A deletion may
+   * look the same, so nothing is refused or corrected. @throws DiskError, and the reason of the signal
+   */
+  async findFirstMoves(scope: string): Promise<{ mark: SaveMark; moves: readonly NetMove[] } | undefined> {
+    const inquiry = await this.inquire(scope)
+    const lost =
+      inquiry.kind === 'answered' && judgeFirstLoss(this.parts.numbers.of(scope), inquiry.testimonies)
+    if (!lost || lost.isIdle) return undefined
+    const { mark, savedMs } = lost.writes[0]!
+    const { doubts, moves } = await this.readLines(
+      mark,
+      { checkpoint: mark.checkpoint, sinceMs: savedMs },
+      lost,
+    )
+    if (doubts.length === 0) return { mark, moves }
+    const message = `the first saves of ${scope} are gone, so items may be doubled or lost, and ${describeDoubts(doubts, moves)}`
+    this.parts.outdated.reportLoss('doubled', { scope }, message)
+    return undefined
+  }
+
   /** Another login may have corrected the save during the inquiry, which is no reason to refuse the player. */
   private async refuse(mark: SaveMark, why: string): Promise<FailoverVerdict> {
     return (await this.loader.isStored(mark)) ? { kind: 'refused', mark, why } : { kind: 'changed' }
   }
 
-  private async findLost(mark: SaveMark, number: SaveNumber): Promise<LostSaves | string> {
-    const { heardServers, learnNumbers, numbers, serverId, serversBefore, witnesses } = this.parts
+  /** With `loss`, every server also looks for lost writes of other players. */
+  private async findLost(mark: SaveMark, number: SaveNumber, loss?: LossTimes): Promise<LostSaves | string> {
     const { scope } = mark.checkpoint
+    const inquiry = await this.inquire(scope, loss)
+    if (inquiry.kind !== 'answered') {
+      const { kind, server } = inquiry
+      if (kind === 'too-old') return `server ${server} runs a version that cannot say what it has stored`
+      throw this.unavailable(mark, server, `server ${server} or its store has not answered`)
+    }
+    const lost = judgeLoss({ mark, number, recorded: this.parts.numbers.of(scope) }, inquiry.testimonies)
+    // A session that nobody has heard of shows only in the ledger of its server.
+    return typeof lost === 'string' || inquiry.hasAllNumbers ? lost : { ...lost, isIdle: false }
+  }
+
+  private async inquire(scope: string, loss?: LossTimes): Promise<Inquiry> {
+    const { heardServers, learnNumbers, serverId, serversBefore, unstoppedServers, witnesses } = this.parts
     const servers = [serverId, ...heardServers()]
     const older = serversBefore(TESTIFIES_SINCE).find((server) => servers.includes(server))
-    if (older !== undefined) return `server ${older} runs a version that cannot say what it has stored`
-    const asking = Promise.all(servers.map((server) => witnesses.ask(server, scope, this.signal)))
-    const [answers] = await Promise.all([asking, learnNumbers(LEARN_NUMBERS_MS)])
+    if (older !== undefined) return { kind: 'too-old', server: older }
+    const asking = Promise.all(servers.map((server) => witnesses.ask(server, scope, this.signal, loss)))
+    const [answers, hasLearnt] = await Promise.all([asking, learnNumbers(LEARN_NUMBERS_MS)])
     this.signal.throwIfAborted()
     const testimonies = new Map<string, Testimony>()
     for (const [index, server] of servers.entries()) {
       const answer = answers[index]
-      if (!answer) throw this.unavailable(mark, server, `server ${server} or its store has not answered`)
+      if (!answer) return { kind: 'silent', server }
       testimonies.set(server, answer)
     }
-    return judgeLoss({ mark, number, recorded: numbers.of(scope) }, testimonies)
+    const hasAllNumbers = hasLearnt && unstoppedServers().every((server) => servers.includes(server))
+    return { kind: 'answered', testimonies, hasAllNumbers }
   }
 
   /** The same checkpoint under a text that no delayed write of a lost session can expect. */
@@ -148,9 +207,9 @@ export class FailoverCheck {
     }
   }
 
-  private async readLines(mark: SaveMark, openings: Openings, lost: LostSaves): Promise<LackedLines> {
+  private async readLines(mark: SaveMark, start: SaveToRead, lost: LostSaves): Promise<LackedLines> {
     const lacked = await readLackedLines(this.parts, {
-      ...startOfLines(mark, openings, lost),
+      ...start,
       owner: mark.owner,
       lacks: judgeByLostSaves(mark, lost),
       // The witnesses have shown that every later save descends from this one.

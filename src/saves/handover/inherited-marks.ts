@@ -43,6 +43,8 @@ export class InheritedMarks {
   carried: readonly SaveMark[] = []
   /** The outcomes that the live state contains and the stored save lacks. */
   unsaved: readonly FinishedHandover[] = []
+  /** Those of `unsaved` that a store has been given. */
+  private sent: readonly FinishedHandover[] = []
   /** The reports that wait for the end of the login, or undefined after that. */
   private deferredReports: SaveReconciliation[] | undefined = []
   /** Those of the loaded save, and of the corrections of its marks. */
@@ -116,6 +118,26 @@ export class InheritedMarks {
     })
   }
 
+  /** A store is about to get a save with these outcomes. */
+  sending(outcomes: readonly FinishedHandover[]): void {
+    this.sent = this.unsaved.filter((outcome) => outcomes.includes(outcome) || this.sent.includes(outcome))
+  }
+
+  /** A corrected save may be stored although no answer has said so, and no later login would then name its moves. */
+  ended(): void {
+    for (const outcome of this.sent) {
+      if (!this.unsaved.includes(outcome) || outcome.state !== 'reconciled') continue
+      const { corrections, isAnew = false, uncorrected } = outcome
+      if (uncorrected?.length)
+        reportTakenBack(
+          this.parts,
+          this.session.key,
+          { corrections, uncorrected },
+          { isAnew, isInDoubt: true },
+        )
+    }
+  }
+
   /** Tells the owners and the game of these outcomes, now that a stored save contains them. */
   stored(outcomes: readonly FinishedHandover[]): void {
     const fresh = this.unsaved.filter((outcome) => outcomes.includes(outcome))
@@ -171,8 +193,8 @@ export class InheritedMarks {
   private announce(outcome: FinishedHandover): void {
     const serverId = outcome.mark.owner
     if (outcome.state === 'reconciled') {
-      const { corrections, uncorrected, undone } = outcome
-      if (uncorrected) reportTakenBack(this.parts, this.session.key, { corrections, uncorrected })
+      const { corrections, isAnew = false, uncorrected, undone } = outcome
+      if (uncorrected) reportTakenBack(this.parts, this.session.key, { corrections, uncorrected }, { isAnew })
       if (corrections.length + undone.length + (uncorrected?.length ?? 0) > 0)
         this.report({
           serverId,

@@ -8,6 +8,8 @@ const MAX_REMEMBERED = 16_384
 const REPORTED_MS = 24 * 60 * 60 * 1000
 const MAX_REPORTS = 4_096
 const MAX_QUOTED = 5
+/** A report of a loss is kept only up to this length. */
+export const MAX_LOSS_LENGTH = 2_048
 
 interface Report {
   readonly message: string

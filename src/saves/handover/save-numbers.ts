@@ -4,7 +4,8 @@
  *
  *     cell: key = a hash of the scope, value = [expiry, line, number, minute, a hash of the replica that has stored the save, …logout]
  *
- * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim.
+ * The logout, once the session has one, is its mark without the scope, and the version of the game. It is only a hint for a claim,
+ * until a further field says that the store has acknowledged it. Release 1.0.0 ignores that field.
  * The session of an engine has its `EngineRole` there instead. A server that begins another line keeps its last
  * number of the former one in a second cell, so that the copies of a deleted save are still judged.
  * A cell expires only while its server runs. Its minute ends it in time with an operator's acceptance.
@@ -17,7 +18,7 @@ import { SHARED_PARTITION } from '../../durable/commit/partitions.js'
 import { CellKind, type ObjectValue } from '../../state/model/cell.js'
 import { freshLine, lineJustBegun, linesFrom, type Origin } from '../core/first-line.js'
 import { parseSaveMark, type SaveMark } from '../core/save-mark.js'
-import { isBehind, NUMBER_KEPT_MS, type SaveNumber } from '../core/save-number.js'
+import { isBehind, NUMBER_KEPT_MS, type SaveNumber, type StoredLogout } from '../core/save-number.js'
 import type { SaveParts } from '../save-parts.js'
 
 /** Beyond this many saves with a session within `NUMBER_KEPT_MS`, further ones are not checked. */
@@ -27,6 +28,8 @@ const MINUTE_MS = 60_000
 const ENGINE_FIELDS = 6
 const ENDED = 'ended:'
 const CLOSED = 'closed:'
+/** Follows a logout that the store has acknowledged. */
+const STORED = 1
 
 /** The clean last save of a session, which may not be stored yet. */
 interface Logout {
@@ -88,9 +91,9 @@ export class SaveNumbers {
   }
 
   /** Adds the logout to the number that this replica has recorded for its session. */
-  recordLogout({ gameVersion, mark }: Logout): void {
+  recordLogout({ gameVersion, mark }: Logout, { isStored = false } = {}): void {
     const { scope } = mark.checkpoint
-    this.replaceRole(scope, [mark.text.slice(0, -scope.length), gameVersion])
+    this.replaceRole(scope, [mark.text.slice(0, -scope.length), gameVersion, ...(isStored ? [STORED] : [])])
   }
 
   /** Records the close of an engine's session if it is the first of its line. Only `openFirstSessions` needs to know. */
@@ -109,6 +112,15 @@ export class SaveNumbers {
     const [unnamed, gameVersion] = latest?.slice(5) ?? []
     const mark = typeof unnamed === 'string' ? parseSaveMark(unnamed + scope) : undefined
     return mark?.isClean ? { mark, gameVersion: gameVersion as number } : undefined
+  }
+
+  /** The logouts that a store has acknowledged. Compare them only with a save that is read after this call. */
+  storedLogouts(scope: string): StoredLogout[] {
+    return this.unexpired(this.valuesAt(keyOf(scope))).flatMap((value) => {
+      const [unnamed, , stage] = value.slice(5)
+      const mark = stage === STORED ? parseSaveMark(unnamed + scope) : undefined
+      return mark ? [{ ...numberIn(value), mark }] : []
+    })
   }
 
   /** The latest number that each server has recorded. Compare them only with a save that is read after this call. */

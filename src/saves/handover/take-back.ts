@@ -1,12 +1,26 @@
 /** Corrects the outdated save of an engine or of a failover by the moves that it lacks, and reports what no correction makes up for. */
 
-import { firstFew } from '../../base/util/first-few.js'
 import { jsonSafe } from '../../base/util/json-safe.js'
 import { shellWord } from '../../base/util/shell-word.js'
-import { describeTakeBack, type NetMove, takeBack } from '../../items/checkpoints/core/lacked-moves.js'
+import {
+  describeTakeBack,
+  type NetMove,
+  type StorageMove,
+  takeBack,
+} from '../../items/checkpoints/core/lacked-moves.js'
 import type { SaveCorrection, UncorrectedMove } from '../core/save-correction.js'
 import type { SaveParts } from '../save-parts.js'
 import { describeChange } from './corrections.js'
+import { MAX_LOSS_LENGTH } from './outdated-saves.js'
+
+/** The rest of a report is kept for its commands. */
+const MAX_FINDING_LENGTH = MAX_LOSS_LENGTH / 2
+/** Room for the sentence that counts the commands which do not fit. */
+const OMISSION_LENGTH = 64
+const ADVICE = 'To reverse that in the storages, run'
+const ADVICE_IN_DOUBT =
+  'The store has not confirmed that save, and if it lacks it, the next login names these moves again. ' +
+  'Wait until the player has logged in. Only if no server has named them by then without this doubt, run once'
 
 export interface TakenBack {
   readonly corrections: SaveCorrection[]
@@ -23,7 +37,7 @@ export function takeBackFrom(
   const { left, taken } = takeBack(moves, held)
   const { probe } = parts.host.environment
   probe?.outdatedSaveCorrected?.({ scope, left: left.reduce((sum, { amount }) => sum + amount, 0n) })
-  const correctionOf = (move: NetMove) =>
+  const correctionOf = (move: StorageMove) =>
     describeChange(parts, { ...move, amount: -move.amount, by: undefined })
   return {
     corrections: taken.map(correctionOf),
@@ -31,10 +45,12 @@ export function takeBackFrom(
   }
 }
 
+/** `isAnew` means that the player had no save left, and `isInDoubt` that the store may lack the corrected one. */
 export function reportTakenBack(
   { logger, outdated }: Pick<SaveParts, 'logger' | 'outdated'>,
   scope: string,
   { corrections, uncorrected }: { readonly [Name in keyof TakenBack]: Readonly<TakenBack[Name]> },
+  { isAnew = false, isInDoubt = false } = {},
 ): void {
   const moveOf = ({ amount, item, storage, world }: SaveCorrection) => ({
     item,
@@ -43,7 +59,10 @@ export function reportTakenBack(
     world,
   })
   const finding = describeTakeBack({ taken: corrections.map(moveOf), left: uncorrected.map(moveOf) })
-  const message = `an outdated save of ${scope} ${finding}`
+  const subject = isAnew
+    ? `the first saves of ${scope} are gone. Unless they were deleted on purpose, a failover has lost them, and a new one`
+    : `an outdated save of ${scope}`
+  const message = `${subject} ${finding}`
   if (uncorrected.length === 0) {
     if (corrections.length > 0) logger.warn({ scope }, message)
     return
@@ -53,15 +72,26 @@ export function reportTakenBack(
     amount: String(-move.amount),
     command: move.command,
   }))
-  const commands = firstFew(left.map(({ command }) => `\`${command}\``))
-  outdated.reportLoss(
-    'doubled',
-    { scope, left },
-    `${message}. To reverse that in the storages, run ${commands}`,
-  )
+  const lead = `${message.slice(0, MAX_FINDING_LENGTH)}. ${isInDoubt ? ADVICE_IN_DOUBT : ADVICE}`
+  outdated.reportLoss('doubled', { scope, left }, withCommands(lead, uncorrected))
 }
 
-function commandFor({ amount, item, storage, world }: NetMove): string {
+/** Lists only whole commands, because one that is cut within its amount would still run. */
+function withCommands(lead: string, moves: readonly UncorrectedMove[]): string {
+  const listed: string[] = []
+  let room = MAX_LOSS_LENGTH - OMISSION_LENGTH - lead.length
+  for (const { command } of moves) {
+    const quoted = `\`${command}\``
+    room -= `, ${quoted}`.length
+    if (room < 0) break
+    listed.push(quoted)
+  }
+  if (listed.length < moves.length)
+    listed.push(`the last ${moves.length - listed.length} of the commands in the log`)
+  return `${lead} ${listed.join(', ')}`
+}
+
+function commandFor({ amount, item, storage, world }: StorageMove): string {
   const [verb, count] = amount > 0n ? ['withdraw', amount] : ['deposit', -amount]
   const where = world === undefined ? '' : ` --world ${shellWord(world)}`
   return `silo-mesh storage ${verb} ${shellWord(storage)} ${shellWord(item)} ${count}${where}`

@@ -47,7 +47,7 @@ import { undoByTake } from '../handover/undo-by-take.js'
 import { SessionGate } from '../hold/session-gate.js'
 import { SessionInventory } from '../inventory/session-inventory.js'
 import { shelfOf } from '../offline/lent-stores.js'
-import type { CheckedSaveOptions } from '../save-options.js'
+import type { CheckedSaveOptions, StoredSave } from '../save-options.js'
 import type { SaveParts } from '../save-parts.js'
 import { LastingServerWait } from '../writing/lasting-server-wait.js'
 import type { SaveOutage } from '../writing/save-outage.js'
@@ -315,7 +315,10 @@ export class SessionDriver
   }
 
   logged(operation: ScopedOperation): void {
-    if ('player' in this.scope) this.parts.beat.playerMoved()
+    if ('player' in this.scope) {
+      this.parts.beat.playerMoved()
+      this.parts.witnesses.recent.moved(this.key)
+    }
     this.schedule.moved()
     this.member?.logged(operation)
     const { savesPromptly } = this.policy
@@ -341,8 +344,9 @@ export class SessionDriver
     if (isOverdue) this.failures.fellBehind(this.lag.problem ?? 'the store has not answered')
   }
 
-  sending({ mark }: CapturedSave): void {
+  sending({ mark, outcomes }: CapturedSave): void {
     if (this.areWritesBlocked) throw this.signal.reason
+    this.inherited.sending(outcomes)
     this.events.sending(mark)
   }
 
@@ -371,7 +375,14 @@ export class SessionDriver
     if (!place || !number) return
     const replaced = stored?.mark ?? this.writer.loaded
     const burden = burdenOf(outcomes, isInCut)
-    this.parts.witnesses.recent.stored({ place, mark, replaced, number, burden, savedMs: moment?.timeMs })
+    const { unfinishedWithdrawals, witnesses } = this.parts
+    witnesses.recent.stored({ place, mark, replaced, number, burden, savedMs: moment?.timeMs })
+    // A compensation may follow this save even after the session has ended.
+    if (unfinishedWithdrawals(this.key).length > 0) witnesses.recent.moved(this.key)
+  }
+
+  foundInStore(stored: StoredSave<unknown> | undefined): void {
+    this.parts.witnesses.recent.found(this.key, stored)
   }
 
   async run<Result>(operation: (scope: CheckpointScope) => Result | Promise<Result>): Promise<Result> {
@@ -594,6 +605,7 @@ export class SessionDriver
       // A group can end the session in the middle of a write, and the writer serves one request at a time.
       await this.queue.enqueue(() => this.writer.resolveDoubt()).catch(() => undefined)
     }
+    this.inherited.ended()
     this.handle({ kind: 'drained' })
     this.events.ended()
   }

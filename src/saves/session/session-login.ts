@@ -24,11 +24,11 @@ import {
   unwrapState,
 } from '../core/save-envelope.js'
 import { isAcceptedBy, markOfStored, type SaveMark } from '../core/save-mark.js'
-import { isBehind, numberOfOpenings } from '../core/save-number.js'
+import { isBehind, numberOfOpenings, precedesLogout, type StoredLogout } from '../core/save-number.js'
 import { isLoggingIn, type SessionEvent, type SessionState } from '../core/session-machine.js'
 import { requireFirstSpelling } from '../core/spellings.js'
 import { jointSaveOf } from '../groups/joint-store.js'
-import { FailoverCheck, type LostMoves, mayFollowFailover } from '../handover/failover-check.js'
+import { FailoverCheck, hasWitnesses, type LostMoves, mayFollowFailover } from '../handover/failover-check.js'
 import type { HandoverChannel } from '../handover/handover-channel.js'
 import type { InheritedMarks } from '../handover/inherited-marks.js'
 import { requireNoOpenMoves } from '../handover/missing-save.js'
@@ -79,6 +79,8 @@ export interface OpeningSession {
 export class SessionLogin {
   /** Why the outdated save that was read last cannot be corrected, if that was tried. */
   private whyUncorrected: string | undefined
+  /** The logouts that were known before the latest read. One that arrives later may have been stored after it. */
+  private logouts: readonly StoredLogout[] = []
 
   constructor(
     private readonly parts: SaveParts,
@@ -136,6 +138,7 @@ export class SessionLogin {
         if (loaded.mark?.isClean === false && !loaded.lost && parts.outdated.has(loaded.mark))
           this.refuseOutdated(loaded.mark)
         const contents = this.adopt(loaded)
+        if (loaded.state === undefined) await this.nameLostFirstMoves(loader, signal)
         if (!loaded.isTakeOver || (await this.claim(contents, claims < MAX_CLAIMS)))
           return { loaded, contents }
       }
@@ -163,8 +166,10 @@ export class SessionLogin {
       const loaded = await loader.load()
       const { handover, mark } = loaded
       if (!mark) return loaded
-      if (isBehind(numberOfOpenings(openingsOfSave(loaded)), recorded)) parts.outdated.replaced(mark)
+      const number = numberOfOpenings(openingsOfSave(loaded))
       const isKnownToOwner = handover !== undefined && isOfOutdatedSave(handover)
+      const hasLostLogout = !isKnownToOwner && precedesLogout(mark, number, this.logouts)
+      if (hasLostLogout || isBehind(number, recorded)) parts.outdated.replaced(mark)
       if (!(isKnownToOwner || parts.outdated.has(mark))) return loaded
       if (!mayFollowFailover(parts, options, mark)) return loaded
       const verdict = await new FailoverCheck(parts, channel, loader, signal).run(loaded, mark)
@@ -203,12 +208,24 @@ export class SessionLogin {
     )
   }
 
+  /** A player of whom the mesh has no number is simply new, and costs no inquiry. */
+  private async nameLostFirstMoves(loader: SaveLoader, signal: AbortSignal): Promise<void> {
+    const { channel, options, parts } = this
+    const { inherited, key } = this.session
+    if (!hasWitnesses(options, key) || parts.numbers.of(key).length === 0) return
+    const lost = await new FailoverCheck(parts, channel, loader, signal).findFirstMoves(key)
+    if (!lost) return
+    const named = takeBackFrom(parts, key, lost.moves, new Map())
+    inherited.corrected({ ...named, state: 'reconciled', mark: lost.mark, undone: [], isAnew: true })
+  }
+
   /** The game's store, whose reads claim a closed save where they can. */
   private claimingStore(): LoadingGame {
-    const { closedClaim, game } = this.session
+    const { closedClaim, game, key } = this.session
     let storedMark: unknown
     return {
-      async read(signal) {
+      read: async (signal) => {
+        if (this.options.onlyMeshStore) this.logouts = this.parts.numbers.storedLogouts(key)
         const stored = await closedClaim.read(signal)
         storedMark = stored?.mark
         return stored

@@ -13,7 +13,13 @@ import type { CheckpointScope } from '../../durable/checkpoints/scope.js'
 import type { ScopedOperation } from '../../durable/checkpoints/scoped-operation.js'
 import { beginMark } from '../../items/checkpoints/marking.js'
 import { IF_FIELD_IS_NEW, termsOf } from '../core/game-terms.js'
-import { lostInsertionsField, type SaveDebt, type SaveEnvelope, wrapState } from '../core/save-envelope.js'
+import {
+  lostInsertionsField,
+  type SaveDebt,
+  type SaveEnvelope,
+  takeOverFactsOf,
+  wrapState,
+} from '../core/save-envelope.js'
 import { makeSaveMark, parseSaveMark, type SaveMark } from '../core/save-mark.js'
 import type { SavePolicy } from '../core/save-policy.js'
 import { isOver, type SessionState } from '../core/session-machine.js'
@@ -148,11 +154,30 @@ export class SessionSnapshots {
     return { ...save, json, holdings, moment }
   }
 
-  /** Lets the next login claim the save. One that carries marks needs their handover first. */
+  /**
+   * Lets the next login claim the save, and tells one that finds an earlier save to wait for this server. A save that carries marks needs their
+   * handover first.
+   */
   private announceLogout(mark: SaveMark): void {
-    if (!this.options.claim || this.session.inherited.carried.length > 0) return
+    const isOfUse = this.options.claim !== undefined || this.needsLogoutKnown
+    if (!isOfUse || this.session.inherited.carried.length > 0) return
     this.parts.numbers.recordLogout({ mark, gameVersion: this.version ?? 0 })
     this.parts.spreadMoves()
+  }
+
+  /** A take-over does not ask this server, so only the mesh can tell it that a failover has lost the logout. */
+  private get needsLogoutKnown(): boolean {
+    return this.session.policy.allowsTakeOver && this.options.onlyMeshStore === true
+  }
+
+  /** Nobody may claim a save that carries marks, so its logout is recorded under an open mark. */
+  private confirmLogout({ mark, state }: CapturedSave): void {
+    const isClaimable = takeOverFactsOf(state, this.session.key).carried.length === 0
+    const logout = {
+      mark: isClaimable ? mark : this.saveMarkOf(mark.checkpoint, false),
+      gameVersion: this.version ?? 0,
+    }
+    this.parts.numbers.recordLogout(logout, { isStored: true })
   }
 
   /** As `mark`, without the journal. */
@@ -177,10 +202,12 @@ export class SessionSnapshots {
     }
   }
 
-  confirmed({ holdings, mark }: CapturedSave): void {
+  confirmed(save: CapturedSave): void {
+    const { holdings, mark } = save
+    if (mark.isClean && !save.isStandIn && this.needsLogoutKnown) this.confirmLogout(save)
     this.reportOverdraft(this.stored?.holdings, holdings)
     this.stored = { holdings, mark }
-    this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((save) => save.mark === mark) + 1)
+    this.unconfirmed = this.unconfirmed.slice(this.unconfirmed.findIndex((each) => each.mark === mark) + 1)
   }
 
   /** Outside a deal such a count is saved, because rolling back only the payer would create what the payee has got. */

@@ -62,6 +62,8 @@ export interface WritingSession {
   sending(save: CapturedSave): void
   stored(save: CapturedSave, isInCut: boolean): void
   storeLostSave(): void
+  /** A read has found this in the store, after the store had acknowledged a save of the session. */
+  foundInStore(stored: StoredSave<unknown> | undefined): void
   /** @throws the reason why the session has ended */
   requireNotEnded(): void
 }
@@ -249,6 +251,7 @@ export class SaveWriter {
       this.parts.logger.warn({ scope, error }, 'the stored save is damaged and will be replaced')
       return { event: { kind: 'read-damaged' }, lastRead }
     }
+    if (this.saved) this.session.foundInStore(lastRead)
     const { carried } = takeOverFactsOf(lastRead?.state, scope)
     const showsLogout = continuesLogout(openingsOf(lastRead?.state), openingsOf(this.state.doubt?.save.state))
     return { event: { kind: 'read', mark: lastRead?.mark, carried, showsLogout }, lastRead }

@@ -284,14 +284,23 @@ t.test('the checks of deposits keep their bytes', async (t) => {
 t.test('the messages of witnesses keep their bytes', async (t) => {
   checkBytes(
     t,
-    (value: witness.WitnessRequest) => encodeMessage(witness.requestToTuple(value)),
-    (bytes) => witness.requestFromTuple(decodeTuple(bytes)),
-    [[{ id: 'i', scope: 'player:p' }, '831835616968706c617965723a70']],
+    (value: witness.WitnessRequest) => encodeMessage(witness.requestToTuple(value, 100)),
+    (bytes) => witness.requestFromTuple(decodeTuple(bytes), 100),
+    [
+      [{ id: 'i', scope: 'player:p', loss: undefined }, '841835616968706c617965723a70f6'],
+      [
+        { id: 'i', scope: 'player:p', loss: { keptMs: 1, savedMs: 2, atMs: 97 } },
+        '841835616968706c617965723a7083010203',
+      ],
+    ],
   )
   const mark = parseSaveMark('save1:c0fa1715:open:000000000000:mark1:a:iaq:984be395dc9b:world:0,0')!
   const write = { mark, follows: 'f', line: 'l', number: 2, savedMs: 4, previousMs: 3, atMs: 95 }
   const writes = [{ ...write, burden: 'deal' as const }]
-  const answer = { id: 'i', testimony: { writes, found: 'c', lacksMore: false, isUnreconciled: true } }
+  const answer = {
+    id: 'i',
+    testimony: { writes, found: 'c', lacksMore: false, isUnreconciled: true, movedAfterMs: 7 },
+  }
   checkBytes(
     t,
     ({ id, testimony }: ReturnType<typeof witness.answerFromTuple>) =>
@@ -300,7 +309,7 @@ t.test('the messages of witnesses keep their bytes', async (t) => {
     [
       [
         answer,
-        '86183661698188784373617665313a63306661313731353a6f70656e3a3030303030303030303030303a6d61726b313a613a6961713a3938346265333935646339623a776f726c643a302c306166616c02040301056163f4f5',
+        '87183661698188784373617665313a63306661313731353a6f70656e3a3030303030303030303030303a6d61726b313a613a6961713a3938346265333935646339623a776f726c643a302c306166616c02040301056163f4f507',
       ],
     ],
   )

@@ -52,20 +52,25 @@ export interface Repairs {
 /** Whether a save lacks a move, or undefined if the line does not tell. */
 export type LineJudge = (line: ScopeLine) => boolean | undefined
 
-/** What the storages have gained of one item from a save, or lost to it if negative. */
-export interface NetMove {
+/** What a storage has gained of one item from a save, or lost to it if negative. */
+export interface StorageMove {
   readonly item: string
   readonly amount: bigint
-  /** The storage of the item's latest move. */
   readonly storage: string
   readonly world: string | undefined
 }
 
+/** The same for all storages together. It names the storage of the item's latest move. */
+export interface NetMove extends StorageMove {
+  /** One for each storage. Their amounts add up to this one. */
+  readonly shares: readonly StorageMove[]
+}
+
 export interface TakeBack {
   /** What the save has to give up. */
-  readonly taken: readonly NetMove[]
+  readonly taken: readonly StorageMove[]
   /** What only an operator can decide: deposits that the save does not hold, and takes that it lacks. */
-  readonly left: readonly NetMove[]
+  readonly left: readonly StorageMove[]
 }
 
 interface SessionSave {
@@ -144,7 +149,6 @@ export function endsWithUndoneMark(contained: readonly MoveLine[]): boolean {
 
 /** A repair does not say whose moves it has reversed, so any in a storage of the lacked lines may have reversed those. */
 export function doubtsOfRepairs(lacked: readonly MoveLine[], repairs: readonly MoveLine[]): Doubt[] {
-  const placeOf = ({ storage, world = '' }: MoveLine) => `${world}\n${storage}`
   const places = new Set(lacked.map(placeOf))
   return repairs
     .filter((line) => places.has(placeOf(line)))
@@ -156,13 +160,23 @@ export function doubtsOfRepairs(lacked: readonly MoveLine[], repairs: readonly M
 
 /** Sums over all storages and containers, since the items may have gone from one to another. */
 export function netMoves(lines: readonly MoveLine[], history: Pick<ItemHistory, 'present'>): NetMove[] {
-  const sums = new Map<string, NetMove>()
-  for (const { amount, item: key, storage, timeMs, type, world } of lines) {
-    const item = history.present(key, timeMs)
-    const before = sums.get(item)?.amount ?? 0n
-    sums.set(item, { item, amount: before + (type === 'deposit' ? amount : -amount), storage, world })
-  }
-  return [...sums.values()].filter(({ amount }) => amount !== 0n)
+  const moves = lines.map(({ amount, item, storage, timeMs, type, world }) => ({
+    item: history.present(item, timeMs),
+    amount: type === 'deposit' ? amount : -amount,
+    storage,
+    world,
+  }))
+  return [...grouped(moves, ({ item }) => item).values()]
+    .map((ofItem) => ({ ...sumOf(ofItem), shares: [...grouped(ofItem, placeOf).values()].map(sumOf) }))
+    .filter(({ amount }) => amount !== 0n)
+}
+
+function sumOf(moves: readonly StorageMove[]): StorageMove {
+  return { ...moves.at(-1)!, amount: moves.reduce((sum, { amount }) => sum + amount, 0n) }
+}
+
+function placeOf({ storage, world = '' }: Pick<MoveLine, 'storage' | 'world'>): string {
+  return `${world}\n${storage}`
 }
 
 /** The items that a game has to count in its save. */
@@ -171,15 +185,29 @@ export function itemsToCount(moves: readonly NetMove[]): string[] {
 }
 
 export function takeBack(moves: readonly NetMove[], held: ReadonlyMap<string, bigint>): TakeBack {
-  const [taken, left]: [NetMove[], NetMove[]] = [[], []]
-  for (const move of moves) {
+  const [taken, left]: [StorageMove[], StorageMove[]] = [[], []]
+  for (const { shares, ...move } of moves) {
     const most = held.get(move.item) ?? 0n
     const amount = move.amount < most ? move.amount : most
     const rest = amount > 0n ? move.amount - amount : move.amount
     if (amount > 0n) taken.push({ ...move, amount })
-    if (rest !== 0n) left.push({ ...move, amount: rest })
+    for (const part of spread(rest, shares)) left.push(part)
   }
   return { taken, left }
+}
+
+/** No storage is given back more than it has lost, or asked for more than it has gained. The largest come first, which needs the fewest commands. */
+function spread(amount: bigint, shares: readonly StorageMove[]): StorageMove[] {
+  const sign = amount < 0n ? -1n : 1n
+  const parts: StorageMove[] = []
+  let rest = sign * amount
+  for (const share of shares.toSorted((one, other) => Number(sign * (other.amount - one.amount)))) {
+    if (rest === 0n) break
+    const size = sign * share.amount < rest ? sign * share.amount : rest
+    parts.push({ ...share, amount: sign * size })
+    rest -= size
+  }
+  return parts
 }
 
 /** Continues a sentence about the outdated save. */
@@ -208,7 +236,8 @@ export function listDoubts(doubts: readonly Doubt[]): string {
   return firstFew([...new Set(doubts.map(({ message }) => message))], 3)
 }
 
-function listOf(moves: readonly NetMove[], sign: bigint): string {
-  const listed = moves.filter(({ amount }) => sign * amount > 0n)
+function listOf(moves: readonly StorageMove[], sign: bigint): string {
+  const sums = [...grouped(moves, ({ item }) => item).values()].map(sumOf)
+  const listed = sums.filter(({ amount }) => sign * amount > 0n)
   return firstFew(listed.map(({ amount, item }) => `${sign * amount} ${item.slice(0, MAX_NAME_LENGTH)}`))
 }
