@@ -1,8 +1,10 @@
 import type { MeshNode } from '../../../src/node/mesh-node.js'
 import { claimOf } from '../../../src/save-stores/save-stores.js'
-import { takeOverFactsOf, unwrapState } from '../../../src/saves/core/save-envelope.js'
-import { parseSaveMark } from '../../../src/saves/core/save-mark.js'
+import { openingsOfSave, takeOverFactsOf, unwrapState } from '../../../src/saves/core/save-envelope.js'
+import { isAcceptedBy, parseSaveMark } from '../../../src/saves/core/save-mark.js'
+import { numberOfOpenings } from '../../../src/saves/core/save-number.js'
 import type { StoredSave } from '../../../src/saves/save-options.js'
+import type { SaveParts } from '../../../src/saves/save-parts.js'
 import type { SaveSession } from '../../../src/saves/session/save-session.js'
 import type { Run } from '../../run/run.js'
 import type { Line } from '../deals/line.js'
@@ -35,7 +37,7 @@ export class Saver {
   private readonly stays = new Map<number | undefined, Stay>()
 
   constructor(
-    run: Run,
+    private readonly run: Run,
     readonly name: string,
     private readonly database: AsynchronousDatabase,
     private readonly takeOverAfterMs?: number,
@@ -71,9 +73,16 @@ export class Saver {
   /** @throws as `Saves.open` */
   logIn(node: MeshNode, line: Line, database = this.database): Promise<SaveSession> {
     const stay: Stay = { coins: 0, named: 0, isCorrected: false }
+    const { accepted } = this
+    const knowsAsOutdated = knowledgeOf(node, this.key)
     const swap = (expected: string | null, save: StoredSave<unknown>) => {
+      const before = database.peek(this.name)
       const outcome = database.swap(this.name, expected, save, stay)
-      if (outcome === 'over-lost' && !stay.isCorrected) this.isCounted = false
+      if (outcome === 'over-lost' && !stay.isCorrected) {
+        if (knowsAsOutdated(before!) && !isAcceptedBy(accepted, parseSaveMark(before!.mark)!))
+          this.run.fail('U23', `a server loads a save of ${this.name} that it knew as outdated`, undefined)
+        this.isCounted = false
+      }
       return outcome !== 'refused'
     }
     const store = storeOfSlot(line.environment, IDENTITY, this.name, {
@@ -104,11 +113,26 @@ export class Saver {
           Object.assign(stay, purse)
           this.stays.set(line.server.number, stay)
         },
-        accept: this.accepted,
+        accept: accepted,
         takeOverAfterMs: this.takeOverAfterMs,
         timeoutMs: 5_000,
         callbackTimeoutMs: 1_000,
       },
+    )
+  }
+}
+
+/** Returns the test whether the node has by now heard of a later session than a save's, or of the stored logout of an open one. */
+function knowledgeOf(node: MeshNode, scope: string): (save: StoredSave<unknown>) => boolean {
+  const { numbers } = (node.saves.status as unknown as { parts: SaveParts }).parts
+  const [sessions, logouts] = [numbers.of(scope), numbers.storedLogouts(scope)]
+  return ({ mark: text, state }) => {
+    const mark = parseSaveMark(text)!
+    const own = numberOfOpenings(openingsOfSave({ mark, state }))!
+    const ended = logouts.filter((logout) => !mark.isClean && logout.mark.owner === mark.owner)
+    return (
+      sessions.some(({ line, number }) => line === own.line && number > own.number) ||
+      ended.some(({ line, number }) => line === own.line && number === own.number)
     )
   }
 }
