@@ -389,7 +389,8 @@ export class NodeCore implements DeskHost, StorageHost {
   }
 
   get ready(): Promise<void> {
-    return this.leave ? this.readiness.wait().then(() => this.leave?.stays.wait()) : this.readiness.wait()
+    const ready = this.readiness.waitThroughReplacement()
+    return this.leave ? ready.then(() => this.leave?.stays.wait()) : ready
   }
 
   on<Name extends keyof NodeEvents>(name: Name, listener: (...args: NodeEvents[Name]) => void): void {

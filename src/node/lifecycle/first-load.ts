@@ -13,7 +13,8 @@ const LOOK_EVERY_MS = 20
 export function isStarting(core: NodeCore): boolean {
   const { standing } = core.readiness
   const waitedMs = core.environment.clock.monotonicMs() - core.startedMs
-  if (standing === 'left' || standing === 'refused' || waitedMs >= FIRST_LOAD_WAIT_MS) return false
+  if (standing === 'left' || waitedMs >= FIRST_LOAD_WAIT_MS) return false
+  if (standing === 'refused') return core.readiness.awaitsReplacement
   const { worldLoads } = core
   if (worldLoads.lacking().length > 0 && (waitedMs < START_WAIT_MS || worldLoads.hasSource())) return true
   // A new server gets anchors and capacities only after its load.

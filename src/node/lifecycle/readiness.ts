@@ -12,6 +12,8 @@ import type { NodeEmitter } from '../node-events.js'
 const REFUSAL_LASTS_MS = 3 * RECONNECT_MAX_MS
 /** In a mass start a full server has room again within seconds, so those who await `ready` are told only after this. */
 const CROWDED_OUT_PATIENCE_MS = 30_000
+/** The time within which the mesh replaces the former self of a server that has returned empty (invariant F16). */
+const REPLACEMENT_MS = 60_000
 
 export interface ReadinessPorts {
   readonly serverId: string
@@ -54,6 +56,8 @@ export class Readiness extends Milestone<undefined> {
   /** Whether that was the verdict of a member. A second process of the same name refuses the rightful one too. */
   private isRefusedByMember = false
   private refusedSinceMs: number | undefined
+  /** Whether the last refusal was one that the replacement of this server's former self would end. */
+  private isReplaceable = false
   private staysOut = false
   /**
    * The peers that had no link left for this server, with the times of their first and last refusals. Each is removed
@@ -96,7 +100,29 @@ export class Readiness extends Milestone<undefined> {
         ports.onRefused(peer)
       }
     }
+    this.isReplaceable = !isByNamesake && detail.endsWith(OWNER_HAS_DISK) && !isHolderRunning({ detail })
     this.fail(new LinkRefusedError('name-in-use', this.nameRefused + this.remedy), false)
+  }
+
+  /** Whether this server has returned empty and is refused, but the mesh may still retire its former self unasked. */
+  get awaitsReplacement(): boolean {
+    const { clock, hasDisk, hasLoaded, isDisposable } = this.ports
+    if (this.refusedSinceMs === undefined || !this.isReplaceable || this.staysOut) return false
+    const isEmpty = hasDisk && !isDisposable && !hasLoaded()
+    return isEmpty && clock.monotonicMs() - this.refusedSinceMs < REPLACEMENT_MS
+  }
+
+  /**
+   * Like `wait`, but outlasts the refusals that precede a replacement. A game would exit on them, and its restart would void the
+   * evidence that the replacement needs.
+   */
+  waitThroughReplacement(): Promise<undefined> {
+    if (this.reached) return this.wait()
+    return this.wait().catch((error: unknown) => {
+      const isNameRefused = error instanceof LinkRefusedError && error.reason === 'name-in-use'
+      if (isNameRefused && this.awaitsReplacement) return this.waitThroughReplacement()
+      throw error
+    })
   }
 
   private stayOut(): void {

@@ -14,7 +14,7 @@ export async function awaitFirstLink(core: NodeCore, signal: AbortSignal): Promi
   const expired = () => new NotRunningError(UNMET_MESH)
   const deadline = new Deadline({ timeoutMs: FIRST_LINK_MS, signal, environment: core.environment, expired })
   try {
-    await deadline.wait(core.ready)
+    await deadline.wait(core.readiness.wait())
   } catch (error) {
     if (!(error instanceof LinkRefusedError && error.reason === 'name-in-use')) throw error
     // A server without a disk is refused after each crash until its name is free again, and has met its mesh all the same.
