@@ -223,8 +223,10 @@ export class NodeCore implements DeskHost, StorageHost {
         this.backends.some(({ isGuest }) => isGuest) || this.start.hasNeverLoaded || durableState.isCopy,
       stayOut: () => this.links.stayOut(),
       onAdmitted: () => config.logger.info({}, 'the mesh no longer refuses the name of this server'),
-      onRefused: (refuser) =>
-        reportUnsentItems(refuser, this.partitions(), alertOf(config.logger, environment)),
+      onRefused: (refuser) => {
+        this.links.review()
+        reportUnsentItems(refuser, this.partitions(), alertOf(config.logger, environment))
+      },
     })
     this.directory = new MemberDirectory(shared, config.logger)
     this.start = kindOfStart(

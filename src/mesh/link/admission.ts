@@ -117,7 +117,25 @@ export class Admission {
     return decision === 'replace' ? undefined : duplicate(old, hello, channel)
   }
 
-  private belongsToAnother({ features, serverId }: Hello, { remotePublicKey }: Channel): boolean {
+  /**
+   * Says why an open link has to end. Two servers in their first loads accept each other without knowing whose their names are, so
+   * what either learns later applies to their link too.
+   */
+  laterObjection({ remote: { features, publicKey, serverId } }: OpenLink): string | undefined {
+    if (!features.has(FIRST_LOAD_FEATURE)) return undefined
+    const peer = { features: [...features], serverId }
+    if (this.wouldBypassRefusal(peer)) return 'the mesh refuses the name of this server'
+    // A server that is still catching up may know only the name's former owner, and this link may be its only source.
+    if (!this.options.holdsName() || this.options.areNamesStale()) return undefined
+    return this.belongsToAnother(peer, { remotePublicKey: publicKey })
+      ? 'its name belongs to another key'
+      : undefined
+  }
+
+  private belongsToAnother(
+    { features, serverId }: Pick<Hello, 'features' | 'serverId'>,
+    { remotePublicKey }: Pick<Channel, 'remotePublicKey'>,
+  ): boolean {
     const owner = this.options.nameOwner(serverId, features.includes(GUEST_FEATURE))
     return owner !== undefined && !sameBytes(owner, remotePublicKey)
   }
@@ -126,7 +144,7 @@ export class Admission {
    * A peer in its first load would pass this server's member cell on, and the mesh would then take the key in it for the name's. If
    * that peer is the refuser, it has begun anew, and no server may be left that could release the name.
    */
-  private wouldBypassRefusal({ features, serverId }: Hello): boolean {
+  private wouldBypassRefusal({ features, serverId }: Pick<Hello, 'features' | 'serverId'>): boolean {
     const refuser = this.options.refusedBy()
     return refuser !== undefined && refuser !== serverId && features.includes(FIRST_LOAD_FEATURE)
   }

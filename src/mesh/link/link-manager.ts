@@ -253,6 +253,14 @@ export class LinkManager {
     for (const link of [...this.open.values()]) link.close('another process has this name')
   }
 
+  /** Closes the links that were admitted for want of knowledge. See `Admission.laterObjection`. */
+  review(): void {
+    for (const link of [...this.open.values()]) {
+      const objection = this.admission.laterObjection(link)
+      if (objection !== undefined) link.close(objection)
+    }
+  }
+
   /** For a server that is about to stop: its open links send without waiting for their peers to catch up. */
   stopPacing(): void {
     for (const link of this.open.values()) link.stopPacing()

@@ -271,15 +271,20 @@ export class MemberDirectory {
 
   /** The record of the latest replica of this server apart from its present one. */
   predecessor(): MemberRecord | undefined {
-    const { folds, ownReplica, table } = this.shared
-    const self = serverOfReplica(ownReplica.replica)
-    const entry = table.findNamespace(CellKind.member, '')?.entries.get(self)
-    const latest = (entry === undefined ? [] : [...table.cellsOf(entry)])
-      .flatMap((cell) => this.parse(self, table.objectValue(cell)) ?? [])
-      .filter(({ replica }) => replica !== ownReplica.replica)
-      .sort((one, other) => (isUpTo(one.replica, other.replica) ? -1 : 1))
-      .at(-1)
+    const { folds, ownReplica } = this.shared
+    const latest = this.incarnationsOf(serverOfReplica(ownReplica.replica)).findLast(
+      ({ replica }) => replica !== ownReplica.replica,
+    )
     return latest && { ...latest, departed: latest.departed || folds.gone.has(latest.replica) }
+  }
+
+  /** The records in all cells of a server, the latest last. */
+  incarnationsOf(server: string): MemberRecord[] {
+    const { table } = this.shared
+    const entry = table.findNamespace(CellKind.member, '')?.entries.get(server)
+    return (entry === undefined ? [] : [...table.cellsOf(entry)])
+      .flatMap((cell) => this.parse(server, table.objectValue(cell)) ?? [])
+      .sort((one, other) => (isUpTo(one.replica, other.replica) ? -1 : 1))
   }
 
   /** Marks newly retired servers as departed. A start drops the cells of retired ones before anybody listens for changes. */

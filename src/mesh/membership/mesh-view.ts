@@ -404,6 +404,18 @@ export class MeshView {
     return keys.find((key) => key && !this.isReleased(serverId, key))
   }
 
+  /**
+   * The key of a lasting member whose cell is hidden by that of a namesake which has never loaded the mesh. Such a cell proves no
+   * admission, because a server that was empty too may have passed it on.
+   */
+  displacedOwner(serverId: string): Uint8Array | undefined {
+    const latest = this.directory.get(serverId)
+    if (latest?.admission !== 'loading' || this.isReleased(serverId, latest.publicKey)) return undefined
+    const owner = this.directory.incarnationsOf(serverId).findLast(({ admission }) => admission !== 'loading')
+    if (!owner || owner.memoryOnly || owner.departed || this.gone.has(owner.replica)) return undefined
+    return this.isReleased(serverId, owner.publicKey) ? undefined : owner.publicKey
+  }
+
   isReleased(serverId: string, key: Uint8Array): boolean {
     const released = this.releasedKey(serverId) ?? new Uint8Array()
     for (let at = 0; at < released.length; at += KEY_BYTES)

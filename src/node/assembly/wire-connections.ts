@@ -129,6 +129,7 @@ export function buildJoining(core: NodeCore): Joining {
 
 export function updateReachable(core: NodeCore): void {
   const { gossip, view } = core
+  core.links.review()
   // The link to a frozen server stays open long after its heartbeats have stopped.
   const answers = (server: string) =>
     gossip.linkTo(server) !== undefined && !gossip.membership.isSilent(server)
