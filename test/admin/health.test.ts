@@ -310,6 +310,23 @@ t.test('the remedy for a name in use says which name to free, and where', async 
     const refusals = [{ ...wrongSecret, serverId: 'b', reason: 'name-in-use', by }]
     return judge(facts({ b: dead, refusals })).findings.find(({ check }) => check === 'links')?.remedy
   }
-  t.match(remedyOf('local'), /lost its key, run `silo-mesh release b`\.$/)
+  t.match(remedyOf('local'), /only its key, run `silo-mesh release b`\..*`silo-mesh members retire b`\.$/)
   t.match(remedyOf('remote'), /`silo-mesh members retire a` on another server\.$/)
+})
+
+t.test('the rights of a retired server wait to reach only those that are away', async (t) => {
+  const remedyOf = (phase: string, b = {}) => {
+    const status = { retiring: [{ serverId: 'd', phase, waitsFor: ['b', 'c'] }] }
+    const { findings } = judge(facts({ b, status, locked: new Map([['d', 5n]]) }))
+    return findings.find(({ check }) => check === 'rights')?.remedy
+  }
+  t.match(remedyOf('taken'), /^They are passing to b, c\./)
+  t.match(remedyOf('fenced'), /after the reports of b, c/)
+  t.match(remedyOf('fenced', dead), /once b can be reached/)
+})
+
+t.test('the rights of a server that has returned empty do not return with it', async (t) => {
+  const given = { b: { ...dead, outOfReach: 5n }, replacements: new Map([['b', 'it was not heard']]) }
+  const { findings } = judge(facts(given))
+  t.match(findings.find(({ check }) => check === 'rights')?.remedy, /once its former self is retired/)
 })

@@ -251,7 +251,7 @@ export class GroupGuard {
     )
     if (elsewhere.length > 0)
       return `this mesh has two strong homes: the strong keys of ${elsewhere.join(', ')} are in a different store. Unless a move is under way, ${SAME_HOME}`
-    if (groupId === '' && this.options.disk.past.mayHaveBelonged)
+    if (this.hasLostGroup)
       return 'this server is in no Raft group any more, so it has no anchors, capacities, transfers or locks'
     const { others } = this
     if (others.length === 0) return undefined
@@ -262,6 +262,16 @@ export class GroupGuard {
   /** What an operator can do if `problem` says that no group is founded. Undefined if waiting is enough. */
   get foundingRemedy(): string | undefined {
     return this.hasToFound ? this.whyNotFounded().remedy : undefined
+  }
+
+  get hasLostGroup(): boolean {
+    const { belongsTo, past } = this.options.disk
+    return belongsTo === '' && past.mayHaveBelonged
+  }
+
+  /** The servers that have said that they belong to no group. */
+  get serversWithoutGroup(): string[] {
+    return [...this.advertisements].flatMap(([server, { groupId }]) => (groupId === '' ? server : []))
   }
 
   /** The reason and the remedy for a call that has failed for want of a group. */

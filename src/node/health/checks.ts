@@ -3,6 +3,7 @@ import { refusedNameRemedy } from '../../base/model/remedies.js'
 import { countText } from '../../base/util/count-text.js'
 import { firstFew } from '../../base/util/first-few.js'
 import { describeSpan } from '../../base/util/span.js'
+import type { RetirementStatus } from '../../mesh/membership/retirements.js'
 import { REMEDY_OF_UNREACHED_DATABASE } from '../../saves/core/store-refusals.js'
 import { describeSkew, type SettingSkew } from '../config/mesh-settings.js'
 import { WORLD_FILES } from '../lifecycle/lost-worlds.js'
@@ -104,6 +105,41 @@ function lostMajorities({ raft, servers }: HealthFacts) {
   }
 }
 
+/** Whether this server has lost its Raft group and all others have said that they have none, so that waiting brings no leader. */
+function isGroupLost({ hasLostGroup, servers, serversWithoutGroup = [] }: HealthFacts): boolean {
+  if (!hasLostGroup) return false
+  return servers.every(({ self, serverId }) => self || serversWithoutGroup.includes(serverId))
+}
+
+const REMEDY_OF_LOST_GROUP =
+  'No server has the Raft group, so no leader can be elected. If all run on copies whose originals are gone for good, stop the one with the newest data, run `silo-mesh raft recover --accept-data-loss` on it alone, and start it again.'
+
+function remedyWithoutGroup(facts: HealthFacts): string {
+  return isGroupLost(facts)
+    ? REMEDY_OF_LOST_GROUP
+    : 'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.'
+}
+
+/** Says what becomes of the rights that lie with a server which cannot be reached. */
+function fateOfRights({ replacements }: HealthFacts, { isDisposable, serverId, status }: PeerFacts): string {
+  if (status === 'alive')
+    return 'It runs, but no link or route leads to it. Check the links of the servers in between.'
+  if (replacements?.has(serverId))
+    return `${serverId} has returned without its data directory. The rights come back with that directory, or once its former self is retired.`
+  return `The rights return with ${serverId}${isDisposable ? ', or pass to another server once the mesh has retired it' : ''}.`
+}
+
+/** Says what the rights of a retired server wait for. A server that runs is never said to be out of reach. */
+function progressOf({ phase, waitsFor }: RetirementStatus, { servers }: HealthFacts): string {
+  const absent = waitsFor.filter((name) => !servers.some((each) => each.serverId === name && !isAway(each)))
+  if (absent.length > 0)
+    return `They begin to pass to another server once ${absent.join(', ')} can be reached.`
+  const awaited = waitsFor.join(', ')
+  if (phase === 'fenced')
+    return `They begin to pass to another server after the reports of ${awaited || 'all servers'}, which need a majority of the Raft group.`
+  return `They are passing to ${awaited || 'another server'}. If that server was restored or has lost its data during a retirement, this takes formerGraceMs, by default an hour.`
+}
+
 const CORRECT_SKEW = 'Correct the setting on the servers that differ, and restart them.'
 const SKEW_REMEDIES: Partial<Record<SettingSkew['name'], string>> = {
   itemNamespace: `${CORRECT_SKEW} Then merge the items that were stored under the wrong ids with \`silo-mesh storage rename-item <from> <to>\`.`,
@@ -200,7 +236,8 @@ export const CHECKS = {
     )
   },
 
-  *strong_group({ foundingRemedy, raft, servers, status }) {
+  *strong_group(facts) {
+    const { foundingRemedy, raft, servers, status } = facts
     if (status.strongStopped !== undefined)
       yield failure(
         `this server's member of the Raft group has stopped: ${status.strongStopped}`,
@@ -213,8 +250,7 @@ export const CHECKS = {
           ? 'See `silo-mesh raft peers` and `silo-mesh home show`.'
           : servers.some(isAway)
             ? 'Bring back the absent servers, which may have the group. Its leader then adds this server.'
-            : (foundingRemedy ??
-              'A leader adds this server within seconds of linking. If the group cannot elect one, or every server lacks it, see `silo-mesh raft recover --help`.'),
+            : (foundingRemedy ?? remedyWithoutGroup(facts)),
       )
     else if (raft && raft.peers.length > 0 && raft.leader === undefined) {
       const voters = raft.peers.filter(({ voter }) => voter)
@@ -285,10 +321,12 @@ export const CHECKS = {
   *replication(facts) {
     const { awaitsMajority, servers, status } = facts
     const waiting = servers.filter((server) => server.mayHaveReport && !isAway(server))
-    if (awaitsMajority)
+    const isRefused = refusalsOf(facts).length > 0
+    if (awaitsMajority && isGroupLost(facts)) yield warning(AWAITS_MAJORITY, REMEDY_OF_LOST_GROUP)
+    else if (awaitsMajority)
       yield warning(
         AWAITS_MAJORITY,
-        refusalsOf(facts).length > 0
+        isRefused
           ? 'Mend the refused link, and start the voters.'
           : 'This takes a few seconds. If it persists, start the voters or repair the network. If most of them are gone for good, see `silo-mesh raft recover --help`.',
       )
@@ -300,14 +338,18 @@ export const CHECKS = {
     else if (status.numberingHeld || status.standing !== 'ready')
       yield warning(
         'this server has not caught up with its peers since it started, so its writes are not replicated yet',
-        'This takes a few seconds. If it persists, start a peer or check `peers` in the configuration.',
+        isRefused
+          ? 'Mend the refused link, which may be all that keeps it from its peers.'
+          : 'This takes a few seconds. If it persists, start a peer or check `peers` in the configuration.',
       )
   },
 
-  *lag({ servers }) {
+  *lag({ replacements, servers }) {
     for (const server of servers) {
       const { lag, serverId } = server
       if (!lag || lag.ms < THRESHOLDS.lagMs || isOffDuty(server)) continue
+      // A server that has returned empty lacks everything, and the check `links` says what admits it.
+      if (replacements?.has(serverId) && isAway(server)) continue
       const message = `${serverId} lacks ${countText(lag.writes)} writes of this server, the oldest ${describeSpan(lag.ms)} old`
       const remedy = isAway(server)
         ? `It catches up when it returns${server.isDisposable ? ', unless the mesh retires it first' : ''}.`
@@ -318,24 +360,18 @@ export const CHECKS = {
 
   *rights(facts) {
     const { locked, servers, status } = facts
-    for (const { isDisposable, outOfReach, self, serverId, status } of servers) {
+    for (const server of servers) {
+      const { outOfReach, self, serverId } = server
       if (self || outOfReach === 0n) continue
       const message = `${countText(outOfReach)} items are out of reach, because ${serverId} holds the rights and cannot be reached`
-      const remedy =
-        status === 'alive'
-          ? 'It runs, but no link or route leads to it. Check the links of the servers in between.'
-          : `The rights return with ${serverId}${isDisposable ? ', or pass to another server once the mesh has retired it' : ''}.`
-      yield about(serverId, warning(message, remedy))
+      yield about(serverId, warning(message, fateOfRights(facts, server)))
     }
     for (const [serverId, items] of locked) {
       const retiring = status.retiring.find((each) => each.serverId === serverId)
       const message = `${countText(items)} items are out of reach, because their rights lie with ${serverId} ${retiring ? 'from before its retirement' : 'as it was before a restore, a lost disk or its departure'}`
-      const isHeirWaiting = retiring?.waitsFor.length === 1 && retiring.waitsFor[0] === status.serverId
-      const remedy = isHeirWaiting
-        ? `They are passing to ${status.serverId}. If that server has just been restored, or has returned with only its keys, this takes formerGraceMs, by default an hour.`
-        : retiring
-          ? `They begin to pass to another server once ${retiring.waitsFor.join(', ') || 'every server'} can be reached.`
-          : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
+      const remedy = retiring
+        ? progressOf(retiring, facts)
+        : `${serverId} begins to claim them once it reaches every server, unless its data directory is a copy.`
       const waitsFor = retiring?.waitsFor ?? (serverId === status.serverId ? status.formersWaitFor : [])
       const awaited = servers.filter((server) => isAway(server) && waitsFor.includes(server.serverId))
       yield about(

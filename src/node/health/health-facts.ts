@@ -39,6 +39,10 @@ export interface HealthFacts {
   readonly isRetired?: boolean
   /** What to do if the status says that no Raft group is founded yet. */
   readonly foundingRemedy?: string | undefined
+  /** Whether this server has belonged to a Raft group, and belongs to none now. */
+  readonly hasLostGroup?: boolean
+  /** The other servers that have said that they belong to no Raft group. */
+  readonly serversWithoutGroup?: readonly string[]
   /** Whether this server loads nothing until its standing report is deleted. */
   readonly awaitsMajority?: boolean
   /** Why the mesh would not retire this server although it is disposable. */

@@ -78,6 +78,8 @@ export class Monitor {
       writesRefused: core.membershipError?.message,
       isRetired: core.returned.error !== undefined,
       foundingRemedy: core.groups.foundingRemedy,
+      hasLostGroup: core.groups.hasLostGroup,
+      serversWithoutGroup: core.groups.serversWithoutGroup,
       awaitsMajority: core.standingReport.mayStand && !core.stopping,
       notDisposed: whyNotDisposed(core),
       orphanedWorlds: core.readiness.reached ? core.disposable?.orphanedWorlds() : undefined,
