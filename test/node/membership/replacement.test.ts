@@ -1,5 +1,6 @@
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../../src/index.js'
+import { serverAccess } from '../../../src/node/access/server.js'
 import { coreOf } from '../../../src/node/internals.js'
 import type { TestNodeOptions } from '../../../src/testing.js'
 import { findingsOf } from '../../findings.js'
@@ -305,3 +306,107 @@ t.test('a volume that returns after the retirement is refused, and keeps its jou
   await mesh.pass(10_000)
   t.equal(await take('a'), 48)
 })
+
+/** Stops all servers, and starts them on copies of their directories. */
+async function startAsCopies({ mesh, nodes, start }: Awaited<ReturnType<typeof servers>>) {
+  await mesh.passUntil(Promise.all(Object.values(nodes).map((node) => node.stop())))
+  for (const name of Object.keys(nodes)) {
+    const disk = mesh.diskOf(name)
+    Object.assign(disk, { place: { ...disk.place, node: '2' } })
+    disk.restore(new Map([...disk.image(), ['/data/copy', new Uint8Array()]]))
+    await start(name, { found: false })
+  }
+  await mesh.pass(15_000)
+}
+
+t.test('heirs that have just been copied inherit at once, and fold their own past later', async (t) => {
+  const world = await servers(t, 'abc', { formerGraceMs: 120_000 })
+  const { mesh, nodes, start, startEmpty, take, untilReplaced } = world
+  // Each former replica gets and gives a loan.
+  for (const name of 'abc') {
+    t.equal(await take(name, 40), 40)
+    nodes[name]!.storage('vault').deposit('diamond', 40)
+    await mesh.pass(2_000)
+  }
+  await startAsCopies(world)
+  for (const name of 'abc') {
+    const findings = [...findingsOf(nodes[name]!, 'strong_group'), ...findingsOf(nodes[name]!, 'replication')]
+    t.match(findings[0]!.remedy, /^No server has the Raft group.*raft recover/)
+    t.notMatch(findings.map(({ remedy }) => remedy).join(), 'seconds')
+    await mesh.passUntil(nodes[name]!.members.takeOver())
+  }
+  await mesh.passUntil(nodes.a!.stop())
+  await start('a', { found: false, recoverRaft: 'accept-data-loss' })
+  await mesh.pass(20_000)
+  t.equal(await take('a', 40), 40)
+  nodes.a!.storage('vault').deposit('diamond', 40)
+  await mesh.pass(2_000)
+
+  // The later losses hit an heir and a name whose retirements are still kept open by those loans.
+  for (const name of 'aba') {
+    mesh.crash(name)
+    await startEmpty(name)
+    await untilReplaced(name)
+    t.strictSame(nodes.c!.status().retiring, [])
+    t.equal(await take(name), 48)
+    nodes[name]!.storage('vault').deposit('diamond', 48)
+    await mesh.pass(5_000)
+  }
+  const phases = () => [...'ab'].map((name) => coreOf(nodes.c!).retirements.get(name)?.phase)
+  t.strictSame(phases(), ['taken', 'taken'])
+  await mesh.pass(90_000)
+  t.strictSame(phases(), ['over', 'over'])
+  t.strictSame([await take('c'), await take('b'), await take('a')], [48, 0, 0])
+})
+
+t.test('ready outlasts the refusals that precede a replacement', async (t) => {
+  const { mesh, startEmpty } = await servers(t)
+  mesh.crash('c')
+  const empty = await startEmpty('c')
+  const started = serverAccess(empty).awaitFirstLoad()
+  const { ready } = empty
+  await until(() => empty.status().standing === 'refused', { mesh })
+  await mesh.passUntil(started)
+  t.equal(empty.status().standing, 'ready')
+  await t.resolves(mesh.passUntil(ready))
+})
+
+t.test('ready rejects with the remedy once no replacement can be expected', async (t) => {
+  const { mesh, nodes, startEmpty } = await servers(t)
+  await mesh.passUntil(nodes.c!.storage('vault').preload())
+  mesh.crash('c', { losePower: true })
+  nodes.a!.storage('vault').deposit('gold', 1)
+  await mesh.pass(5_000)
+  const empty = await startEmpty('c')
+  await t.rejects(mesh.passUntil(empty.ready, { timeoutMs: 120_000 }), {
+    code: 'LINK_REFUSED',
+    message: /`silo-mesh members retire c`/,
+  })
+  t.strictSame(findingsOf(nodes.a!, 'lag'), [])
+  t.notMatch(findingsOf(empty, 'replication')[0]!.remedy, 'seconds')
+})
+
+for (const hearsRefusal of [true, false])
+  t.test(`an empty server does not join through another, hearing its refusal: ${hearsRefusal}`, async (t) => {
+    const { mesh, nodes, start, startEmpty, take, untilReplaced } = await servers(t)
+    for (const name of 'bc') mesh.crash(name)
+    await mesh.passUntil(nodes.a!.stop())
+    for (const name of 'bc') await startEmpty(name)
+    await mesh.pass(5_000)
+    if (!hearsRefusal) mesh.cut('a', 'b')
+    await start('a', { found: false, recoverRaft: 'accept-data-loss' })
+    await mesh.pass(15_000)
+    await mesh.passUntil(nodes.a!.members.retire(['c']))
+    await mesh.pass(30_000)
+    t.strictSame([nodes.b!.status().standing, nodes.c!.status().standing], ['refused', 'ready'])
+    t.notOk(nodes.a!.raft.view()!.peers.some(({ serverId, voter }) => serverId === 'b' && voter))
+
+    mesh.heal()
+    await mesh.passUntil(nodes.a!.members.retire(['b']))
+    // The member cell of the empty server has reached the mesh through the other one, so the retirement covers it too.
+    await t.rejects(mesh.passUntil(coreOf(nodes.b!).readiness.follow()), { code: 'SERVER_RETIRED' })
+    await mesh.passUntil(nodes.b!.stop())
+    await start('b', { dataDir: '/volume-1' })
+    await untilReplaced('b')
+    t.equal(await take('b'), 48)
+  })
