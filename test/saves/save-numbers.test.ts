@@ -2,7 +2,9 @@
 
 import t, { type Test } from 'tap'
 import type { MeshNode } from '../../src/index.js'
+import { coreOf } from '../../src/node/internals.js'
 import { parseSaveNumber, printSaveNumber } from '../../src/saves/core/save-number.js'
+import { CellKind } from '../../src/state/model/cell.js'
 import { TestMesh } from '../../src/testing.js'
 import { gameOf, type Json } from '../game-api/virtual-game.js'
 
@@ -156,4 +158,15 @@ t.test('the numbers that games have stored keep their meaning', async (t) => {
     t.equal(printSaveNumber(number), text)
   }
   t.throws(() => parseSaveNumber('player:eve', '0123456789ab:7:'), { code: 'SAVE_DAMAGED' })
+})
+
+t.test('a stored logout adds one field to the cell of 1.0.0', async (t) => {
+  const { zones } = await twoSessions(t, 'player')
+  const { table } = coreOf(zones[2]!.node).partition('')!
+  const [entry] = table.findNamespace(CellKind.saveNumber, '')!.entries.values()
+  const values = [...table.cellsOf(entry!)].map((row) => table.objectValue(row)!)
+  t.match(
+    values.sort((one, other) => Number(one[2]) - Number(other[2])),
+    ['first', 'second'].map((server) => [Number, String, Number, Number, String, server, 0, 1]),
+  )
 })
