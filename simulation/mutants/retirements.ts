@@ -60,9 +60,7 @@ export const retirementMutants: readonly Mutant[] = [
           const { entries } = (this as unknown as { readonly known: Retiring }).known
           const isOpen = ({ isDone, partition }: Portion) => partition === name && !isDone
           return [...entries.values()].flatMap(({ last, phase, portions }) =>
-            phase === 'taken' && portions.some(isOpen)
-              ? [{ last, after: [], mayBeBegun: false, isHeld: () => true }]
-              : [],
+            phase === 'taken' && portions.some(isOpen) ? [{ last, after: [], isHeld: () => true }] : [],
           )
         }
       })

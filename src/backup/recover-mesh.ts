@@ -2,13 +2,7 @@ import { NoQuorumError } from '../base/model/errors.js'
 import type { Environment } from '../base/ports/environment.js'
 import { holdsWithin } from '../base/util/deadline.js'
 import { MAX_RETIRED_AT_ONCE } from '../mesh/membership/retire.js'
-import {
-  areRetirementsOver,
-  hasFoldedItsPast,
-  recordEmptyGroup,
-  restoreAccess,
-  scratchBackend,
-} from '../node/access/restore.js'
+import { recordEmptyGroup, restoreAccess, scratchBackend } from '../node/access/restore.js'
 import type { MeshNodeOptions } from '../node/config/config.js'
 import type { Manifest } from './manifest.js'
 import { type Identity, startOffline } from './offline-node.js'
@@ -73,8 +67,7 @@ export async function recoverMesh(
     const kept = recovering.members.list().flatMap(({ self, serverId }) => (self ? [] : [serverId]))
     const formerGroups = durableState.raftDisk.past.ended
     await retirements.markRestored({ replica, kept, formerGroups }, RECOVERY_MS)
-    const isDone = () =>
-      areRetirementsOver(recovering) && (others.length === 0 || hasFoldedItsPast(recovering))
+    const isDone = () => recovering.status().retiring.length === 0
     const cells = recovering.status().partitions.reduce((sum, partition) => sum + partition.cells, 0)
     const limitMs = RECOVERY_MS + cells * RECLAIM_MS_A_CELL
     if (staysAlone)

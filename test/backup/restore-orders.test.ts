@@ -136,7 +136,7 @@ for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++) {
       for (const name of startOrder) t.match(await restore(name, wordsFor(name)), { exitCode: 0 })
       const servers = new Map<Name, Served>()
       const lost = NAMES.filter((name) => !startOrder.includes(name))
-      // Without --whole-mesh, a retirement is over only after this period, which is an hour by default.
+      // Without --whole-mesh, a restored server inherits only after this period, which is an hour by default.
       const grace = way === 'recover' && lost.length > 0 ? { formerGraceMs: 5_000 } : {}
       for (const name of startOrder) servers.set(name, await start(name, grace))
       if (way === 'recover') {

@@ -30,7 +30,8 @@ a server of 0.10.0 keeps unsaved moves from being corrected.
 
 A clean stop, or a port that refuses connections, shows that the server has ended, and a disposable one needs no
 consent. A keeper usually inherits the items, unless provisional withdrawals are open, which only a game can take
-back. An heir that is restored or loses its data during a retirement may keep them out of reach for former_grace_ms.
+back. An heir that has just been restored, or has returned with only its keys, keeps them out of reach for
+former_grace_ms.
 
 The command exits with 0 once the items are back, and with 75 if that takes over 30 s. The retirement then goes on,
 and repeating the command waits for it again. With --yes, it also retires a later server of that name.`

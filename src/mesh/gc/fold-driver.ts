@@ -87,7 +87,7 @@ interface Work {
  * ago. Its end is read from the timestamp in its successor's id.
  *
  * Replicas from before a restore of the whole mesh need no grace period, because the operator has confirmed that no
- * unknown server is left. Waiting could keep the items of the retired servers out of reach, since an heir may have to fold its own first.
+ * unknown server is left. Waiting would keep the items of the retired servers out of reach, since their heir must fold its own first.
  */
 export class FoldDriver {
   /** The progress in each partition, which goes with the partition. */
@@ -169,7 +169,8 @@ export class FoldDriver {
     const { flush, formerWrites, meshTime, probe } = this.options
     const { fold, rights } = this.workOf(partition)
     // Reclaims begun by this server's former replicas are known only once all of their writes have arrived.
-    this.retirementFolds.begin(partition, fold, () => formerWrites.areKnown(partition))
+    const mayReclaim = () => fold.formers().length === 0 && formerWrites.areKnown(partition)
+    this.retirementFolds.begin(partition, fold, mayReclaim)
     this.scanRetiredGrants(partition)
     if (!hasFormers && partition.folds.isEmpty) {
       partition.foldWork.clear()

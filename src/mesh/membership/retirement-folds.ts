@@ -11,8 +11,6 @@ export interface DueFold {
   readonly last: ReplicaId
   /** Retired successors whose folds must begin first, because they may already have begun to fold this server. */
   readonly after: readonly ReplicaId[]
-  /** Whether the portion names an earlier replica of this server, or none. Such a replica may have begun the fold unnoticed. */
-  readonly mayBeBegun: boolean
   /** Whether this server holds all the writes that the fold reclaims. */
   readonly isHeld: () => boolean
 }
@@ -23,13 +21,11 @@ export interface Succession {
   due(partition: Partition): readonly DueFold[]
   /** Whether the fold may be forgotten, although the members with these standing reports do not hold it. */
   mayEnd(partition: Partition, last: ReplicaId, stopped: readonly Holding[]): boolean
-  /** Whether the fold is kept only for settled retirements of which the retired server was the heir. */
-  awaitsOnlySettled(partition: Partition, last: ReplicaId): boolean
   /** How often a portion has been reopened for a late loan, which a scan from before may have missed. */
   reopenings(): number
   /** Reports that no server holds or refers to a cell of the retired server in the partition any more. */
   ended(partition: Partition, last: ReplicaId, passesStopped: boolean): void
-  /** Reports that no running server holds such a cell, while stopped members or the grants of former replicas still need the fold. */
+  /** Reports that no running server holds such a cell, while stopped members still need the fold. */
   settled(partition: Partition, last: ReplicaId): void
   /** Reports that a server which no longer hosts the partition has a cell there that names the retired one. */
   namedBy(partition: Partition, last: ReplicaId, grantor: string): void
@@ -72,11 +68,7 @@ export class RetirementFolds {
 
   constructor(private readonly options: RetirementFoldsOptions) {}
 
-  /**
-   * Begins the folds that are due. One that a former replica of this server may have begun would count twice, so it waits for the fold
-   * of that replica, which continues it. The others do not, since that fold has a grace period, during which the items would be out of reach.
-   */
-  begin(partition: Partition, fold: FoldWriter, areFormersKnown: () => boolean): void {
+  begin(partition: Partition, fold: FoldWriter, mayBegin: () => boolean): void {
     const { probe, succession } = this.options
     const due: DueFold[] = []
     for (const each of succession.due(partition)) {
@@ -84,13 +76,10 @@ export class RetirementFolds {
       if (partition.folds.isRetired(each.last)) succession.ended(partition, each.last, false)
       else if (!fold.hasBegun(each.last) && each.isHeld()) due.push(each)
     }
-    if (due.length === 0 || !areFormersKnown() || fold.mayFormersBeHeirs()) return
-    const hasFormers = fold.formers().length > 0
+    if (due.length === 0 || !mayBegin()) return
     // The successors on the way have shorter ways themselves, so their folds come first.
-    due.sort((left, right) => left.after.length - right.after.length)
-    for (const { after, last, mayBeBegun } of due) {
+    for (const { after, last } of due.sort((left, right) => left.after.length - right.after.length)) {
       if (fold.hasBegun(last) || !after.every((one) => fold.hasBegun(one))) continue
-      if (hasFormers && (mayBeBegun || isOfServer(last, partition.ownReplica.replica))) continue
       fold.begin(last, true)
       probe?.foldBegun?.({ partition: partition.name, last })
     }
@@ -126,8 +115,7 @@ export class RetirementFolds {
         const awaited = unheard(partition, last)
         if (awaited.length === 0) ending.set(last, stopped)
         else if (awaited.every(standingReportOf)) succession.settled(partition, last)
-      } else if (stopped.length > 0 || succession.awaitsOnlySettled(partition, last))
-        succession.settled(partition, last)
+      } else if (stopped.length > 0) succession.settled(partition, last)
     }
     for (const last of this.findUnnamed(partition, [...ending.keys()]))
       succession.ended(partition, last, ending.get(last)!.length > 0)
@@ -172,8 +160,7 @@ export class RetirementFolds {
 
   /**
    * A running host redirects its grants unasked, and so does the heir of a writer that is gone. A member may have stopped between
-   * dropping the retired server's cells and redirecting its grants, and its report then shows no sign of that server. The grants of a
-   * former replica are redirected only by its fold, but count for the heir meanwhile.
+   * dropping the retired server's cells and redirecting its grants, and its report then shows no sign of that server.
    */
   private foundGrant(partition: Partition, last: ReplicaId, writer: ReplicaId): void {
     const { knownServers, standingReportOf, succession } = this.options
@@ -182,16 +169,7 @@ export class RetirementFolds {
     if (!succession.due(partition).some((due) => due.last === last)) return
     if (standingReportOf(grantor)) succession.settled(partition, last)
     else if (!knownServers(partition.name).includes(grantor)) succession.namedBy(partition, last, grantor)
-    else if (awaitsFold(partition, writer)) succession.settled(partition, last)
   }
-}
-
-/** Whether the replica's server writes as a later one, which has yet to begin its fold. */
-function awaitsFold({ folds, states }: Partition, replica: ReplicaId): boolean {
-  return (
-    !folds.isFolded(replica) &&
-    states.ofServer(serverOfReplica(replica)).some((state) => state.replica > replica)
-  )
 }
 
 function searchFor(

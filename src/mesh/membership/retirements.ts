@@ -218,9 +218,7 @@ export class Retirements implements Succession {
         const rows = this.known.toHold(server, portion)
         return rows !== undefined && hasAll(partition, rows, durable)
       }
-      // A job that has come by way of other successors begins only after their folds, which are judged by their own portions.
-      const mayBeBegun = after.length === 0 && portion.chosenAs !== partition.ownReplica.replica
-      return [{ last, after, mayBeBegun, isHeld }]
+      return [{ last, after, isHeld }]
     })
   }
 
@@ -259,11 +257,6 @@ export class Retirements implements Succession {
     const entry = this.known.entries.get(server)!
     if (this.lateLoans.isReopened(server, partition.name)) return false
     return !stopped.some((report) => hasMet(report, entry)) && this.known.mayEnd(server, partition.name)
-  }
-
-  awaitsOnlySettled({ name }: Partition, last: ReplicaId): boolean {
-    const server = serverOfReplica(last)
-    return !this.lateLoans.isReopened(server, name) && this.known.areWardsSettled(server, name)
   }
 
   reopenings(): number {

@@ -1,7 +1,6 @@
 import { MemoryBackend } from '../../backends/memory/memory-backend.js'
 import { FIRST_EPOCH } from '../../consensus/group/raft-records.js'
 import { founding } from '../../consensus/raft/raft-node.js'
-import { formerReplicas } from '../../state/gc/rights-reclaimer.js'
 import type { MeshNodeOptions } from '../config/config.js'
 import { coreOf } from '../internals.js'
 import type { MeshNode } from '../mesh-node.js'
@@ -21,15 +20,6 @@ export interface RestoreAccess {
 }
 
 export const restoreAccess: (node: MeshNode) => RestoreAccess = coreOf
-
-/** Whether all retirements are over. The status omits one that only waits for the fold of a former replica. */
-export function areRetirementsOver(node: MeshNode): boolean {
-  return coreOf(node).durableState.partitions.gone.fenced.size === 0
-}
-
-export function hasFoldedItsPast(node: MeshNode): boolean {
-  return formerReplicas(coreOf(node).durableState.partitions.shared).length === 0
-}
 
 /**
  * Gives an offline node a Raft group that its next start can recover. The option `found` would not do, because a server

@@ -30,7 +30,6 @@ export function nodeParts(core: NodeCore, names: RenamedIds): NodeParts {
       restores: () => core.retirements.restores(),
       due: (partition: Partition) => core.retirements.due(partition),
       mayEnd: (...fold) => core.retirements.mayEnd(...fold),
-      awaitsOnlySettled: (partition, last) => core.retirements.awaitsOnlySettled(partition, last),
       reopenings: () => core.retirements.reopenings(),
       ended: (...fold) => core.retirements.ended(...fold),
       settled: (...fold) => core.retirements.settled(...fold),

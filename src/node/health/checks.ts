@@ -137,7 +137,7 @@ function progressOf({ phase, waitsFor }: RetirementStatus, { servers }: HealthFa
   const awaited = waitsFor.join(', ')
   if (phase === 'fenced')
     return `They begin to pass to another server after the reports of ${awaited || 'all servers'}, which need a majority of the Raft group.`
-  return `They are passing to ${awaited || 'another server'}. If that server was restored or has lost its data during a retirement, this takes formerGraceMs, by default an hour.`
+  return `They are passing to ${awaited || 'another server'}. If that server has just been restored or copied, or has returned with only its keys, this takes formerGraceMs, by default an hour.`
 }
 
 const CORRECT_SKEW = 'Correct the setting on the servers that differ, and restart them.'

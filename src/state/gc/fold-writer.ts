@@ -11,7 +11,7 @@ import { rowsWithGrants } from '../partition/dormant/scans.js'
 import { isAmong } from '../partition/fold-index.js'
 import type { Partition } from '../partition/partition.js'
 import { provisionalToValue, readProvisional } from '../partition/provisional.js'
-import { isComplete, type ReplicaState } from '../partition/replica-state.js'
+import type { ReplicaState } from '../partition/replica-state.js'
 import type { StoredOperation } from '../table/operation-log.js'
 import { isExpired } from './expiry.js'
 import { formerReplicas, rowsOf } from './rights-reclaimer.js'
@@ -66,13 +66,6 @@ export class FoldWriter {
   /** Former replicas of this server, as far as they are known here. */
   formers(): ReplicaState[] {
     return formerReplicas(this.partition)
-  }
-
-  /** Whether a former replica has begun to reclaim a retired server, or cells that could show this are missing. */
-  mayFormersBeHeirs(): boolean {
-    const { folds, ownReplica } = this.partition
-    const isOpenReclaim = ({ last }: Fold) => !isOfServer(last, ownReplica.replica) && !folds.isRetired(last)
-    return this.formers().some((state) => !isComplete(state) || state.folds.some(isOpenReclaim))
   }
 
   /**

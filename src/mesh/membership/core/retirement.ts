@@ -52,7 +52,7 @@ export interface Portion {
   readonly isDone: boolean
   /**
    * Every running member has dropped those cells. Nobody waits for the portion any more, but the successor keeps its fold
-   * for the members that stopped with a standing report, and for the grants of former replicas. Versions before 0.6.0 omit it.
+   * for the members that stopped with a standing report. Versions before 0.6.0 omit it.
    */
   readonly isSettled?: boolean
   /**

@@ -414,11 +414,6 @@ export class Retiring {
   mayEnd(server: string, partition: string): boolean {
     return !this.wards(server).some(({ portion }) => portion.partition === partition)
   }
-
-  /** Whether all those portions are settled, so that nobody waits for their end. */
-  areWardsSettled(server: string, partition: string): boolean {
-    return this.wards(server).every(({ portion }) => portion.partition !== partition || portion.isSettled)
-  }
 }
 
 /**
