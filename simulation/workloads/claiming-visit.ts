@@ -57,6 +57,7 @@ export class ClaimingVisit implements AttendedSession {
   readonly closesOnRequest: boolean
   private stalledUntilUs = 0
   private savedUs = 0
+  private readonly beganUs: number
   private isRecalled = false
   private isUnsaveable = false
   /** The session that this login is waiting for. */
@@ -70,6 +71,7 @@ export class ClaimingVisit implements AttendedSession {
     private readonly random: SeededRandom,
     private readonly movesUntilUs: number,
   ) {
+    this.beganUs = run.nowUs
     this.closesOnRequest = run.nowUs >= movesUntilUs || !random.chance(RELEASED_SHARE)
     lane.sessions.push(this)
     this.claim()
@@ -260,8 +262,13 @@ export class ClaimingVisit implements AttendedSession {
     // A server that has stepped aside refuses logins, and nothing of a session that it has opened.
     const isTurnedAway =
       code === 'OVERLOADED' && !this.live && troublesDiskOf(this.run.options.faults, this.lane.server.number)
+    // A login ends at its timeout on a server that has yet to reach its mesh, which only a fault can bring about for long.
+    const isTooEarly = code === 'NO_QUORUM' && !this.live && this.beganUs < this.movesUntilUs
     const isPassing =
-      code === 'SCOPE_CLOSED' || isTurnedAway || (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
+      code === 'SCOPE_CLOSED' ||
+      isTurnedAway ||
+      isTooEarly ||
+      (code === 'SAVE_OWNER_UNAVAILABLE' && !isLockedOut)
     if (this.store.row === this.stored && !isPassing) this.fail(isLockedOut ? 'U4' : 'U2', message)
     this.phase = 'ended'
   }
