@@ -17,7 +17,7 @@ const RECLAIMING = `Two processes have run under the name of this server, as aft
 wrote stays out of reach, because it may still run. Use this only when it is gone for good.`
 
 const RELEASING = `The server may then join again under that name, with a new key. Start it first, and run this on a server that refuses
-it. If it has lost its data directory too, use \`silo-mesh members retire\`. This command serves that case only where the
+it. If it has lost its data directory too, use \`members retire\`. This command serves that case only where the
 mesh has no Raft majority without the lost server.`
 
 const RETIRING = `The other servers reclaim what they know of them, with all rights and open withdrawals. Before that each server of

@@ -92,7 +92,9 @@ function withCommands(lead: string, moves: readonly UncorrectedMove[]): string {
 }
 
 function commandFor({ amount, item, storage, world }: StorageMove): string {
-  const [verb, count] = amount > 0n ? ['withdraw', amount] : ['deposit', -amount]
+  const [place, kind] = [storage, item].map(shellWord)
   const where = world === undefined ? '' : ` --world ${shellWord(world)}`
-  return `silo-mesh storage ${verb} ${shellWord(storage)} ${shellWord(item)} ${count}${where}`
+  return amount > 0n
+    ? `silo-mesh storage withdraw ${place} ${kind} ${amount}${where}`
+    : `silo-mesh storage deposit ${place} ${kind} ${-amount}${where}`
 }
