@@ -45,7 +45,7 @@ t.test('a move through a storage, a settled debt and an inner deal are not count
 
 t.test('after a power cut at any moment, the lines that stand are those of the stored deals', async (t) => {
   const seen = new Set<string>()
-  for (let ms = 0; ms < 12; ms += 0.5) {
+  for (let ms = 0; ms < 15; ms += 0.5) {
     const { ann, bob, give, mesh, start, until } = await dealers(t)
     give(ann, bob, 1)
     await until(ann.session.save())

@@ -380,10 +380,11 @@ t.test('the loser of two logins at once hears of the other login', async (t) => 
   const zone = await start('zone')
   for (const server of [hub, zone]) await mesh.passUntil(server.logIn('bob'))
   const outcomes = await mesh.passUntil(Promise.allSettled([hub.logIn('ann'), zone.logIn('ann')]))
-  t.match(
-    outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason.message] : [])),
-    [/has opened the save at the same time, as in a second login/],
+  await mesh.pass(1_000)
+  const endings = outcomes.map((outcome) =>
+    outcome.status === 'rejected' ? outcome.reason : outcome.value.session.signal.reason,
   )
+  t.match(endings.filter(Boolean), [{ code: 'SCOPE_CLOSED', message: /\b(hub|zone)\b/ }])
 })
 
 t.test("a login gives a code to the error of the store's driver, but not to that of the game", async (t) => {

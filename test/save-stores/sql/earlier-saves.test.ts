@@ -15,6 +15,8 @@ const EXPIRED = 1_200
 const RECENT = 20_000
 /** Later than any time at which `playerIn` saves. */
 const RECENT_MS = 1_900_000_000_000
+/** Those rows lie in the players' future, so the sweeps leave notes. */
+const NO_NOTE = "id <> 'silo-mesh:clocks'"
 
 async function postgresPool(t: Test) {
   const pool = new pg.Pool({ connectionString: SHARED_URL, max: 3 })
@@ -114,7 +116,9 @@ t.test(
     const open = () => mariadbSaves(pool, table, { keepEarlier: {} })
     const countBefore = async (ms: number) =>
       (
-        (await pool.query(`select count(*) as count from ${copies} where time_ms < ${ms}`))[0] as {
+        (
+          await pool.query(`select count(*) as count from ${copies} where time_ms < ${ms} and ${NO_NOTE}`)
+        )[0] as {
           count: number
         }[]
       )[0]!.count
@@ -156,7 +160,10 @@ t.test(
     await playerIn(stores, 'steve')(0, true)
     await until(() => batches.map(({ removed }) => removed), { is: [500, 500, 200] })
     for (const { plan } of batches) t.notMatch(plan, /Seq Scan/)
-    t.equal((await pool.query(`select 1 from ${copies}`)).rowCount, RECENT + DAYS_OF_PLAY + 1)
+    t.equal(
+      (await pool.query(`select 1 from ${copies} where ${NO_NOTE}`)).rowCount,
+      RECENT + DAYS_OF_PLAY + 1,
+    )
   },
 )
 
