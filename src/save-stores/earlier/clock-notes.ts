@@ -38,10 +38,12 @@ export class ClockNotes {
     if (surplus.length > 0) await history.remove(surplus, signal)
   }
 
-  /** The earliest present of any server that has recently been behind this one, by which copies before `beforeMs` have expired. */
-  async earliestPresentMs(nowMs: number, beforeMs: number): Promise<number> {
-    // A note dated in this server's future is about a clock that is ahead of both.
-    const notes = (await this.list()).filter(({ timeMs }) => timeMs - nowMs < WRONG_FROM_MS)
+  /**
+   * The earliest present of any server that has recently been behind this one, by which copies before `beforeMs` have expired.
+   * A note that is dated well after `horizonMs` is about a clock that is ahead of both servers, and does not count.
+   */
+  async earliestPresentMs(horizonMs: number, beforeMs: number): Promise<number> {
+    const notes = (await this.list()).filter(({ timeMs }) => timeMs - horizonMs < WRONG_FROM_MS)
     if (notes.length === 0) return Number.POSITIVE_INFINITY
     // A note may be much younger than its date, but it is older than any copy with a later one.
     const latestExpiredMs = (await this.timeline(beforeMs - 1)) ?? 0

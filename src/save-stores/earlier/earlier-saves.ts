@@ -195,7 +195,8 @@ export class EarlierSaves {
       // However wrong a clock is, it measures ages correctly while it runs steadily.
       const beforeMs = steadyForMs >= forMs ? nowMs - forMs : await expiredBefore(timeline, nowMs, retention)
       if (beforeMs === undefined) return
-      const othersBeforeMs = (await notes.earliestPresentMs(nowMs, beforeMs)) - forMs
+      // A clock that was corrected only roughly is still behind its own notes.
+      const othersBeforeMs = (await notes.earliestPresentMs(nowMs + forMs, beforeMs)) - forMs
       await this.history.expire(Math.min(beforeMs, othersBeforeMs), signal)
     }).catch((error: unknown) => this.warn('Earlier saves that have expired could not be removed', error))
   }
