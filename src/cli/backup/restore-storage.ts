@@ -58,14 +58,9 @@ export async function restoreStorage(
       `the backup has no storage ${storage}, and the mesh has no items in one: check its name and --world`,
     )
   if (!held) stderr.write(`The backup has no storage ${plain(storage)}, so it goes back to being empty.\n`)
-  const changes = differences.map(({ inBackup, key, now }) => ({
-    item: key,
-    now: `${now}`,
-    in_backup: `${inBackup}`,
-  }))
-  const report = (applied: boolean, text: string) =>
+  const report = (applied: boolean, text: string, changes = differences) =>
     json
-      ? printJson(stdout, { storage, world: world ?? null, applied, changes })
+      ? printJson(stdout, { storage, world: world ?? null, applied, changes: changes.map(toJson) })
       : void stdout.write(`${text}\n`)
   if (differences.length === 0) return report(false, `${plain(storage)} already holds what the backup holds`)
   const display = await ItemDisplay.of(
@@ -87,9 +82,9 @@ export async function restoreStorage(
     `This creates and destroys items. Whatever players have taken since ${manifest.made_at} stays with them.\n`,
   )
   await confirm(context, `Put ${plain(storage)} back?`, options.yes)
+  const requireNoPause = watchPauses(environment.clock)
   const left = stillDue(differences, await compare(client, place, held ?? [], timeoutMs))
   const notice = { ...place, backup_ms: isoDateMs(manifest.made_at)!, changes: left.length }
-  const requireNoPause = watchPauses(environment.clock)
   await client.call('restore_notice', { ...notice, timeout_ms: timeoutMs }, 2 * timeoutMs)
   const by = RESTORE_BY + manifest.made_at
   // Withdrawals can fail, so they come first: a failed run has then created nothing.
@@ -102,7 +97,15 @@ export async function restoreStorage(
     requireNoPause()
     await client.call('deposit', { ...place, item: text, amount: `${inBackup - now}`, by })
   }
-  report(true, `${plain(storage)} is back at ${manifest.made_at}; the ledger lists the changes under ${by}`)
+  report(
+    true,
+    `${plain(storage)} is back at ${manifest.made_at}; the ledger lists the changes under ${by}`,
+    left,
+  )
+}
+
+function toJson({ inBackup, key, now }: Difference) {
+  return { item: key, now: `${now}`, in_backup: `${inBackup}` }
 }
 
 type Place = { readonly storage: string; readonly world: string | undefined }

@@ -89,14 +89,19 @@ export class LedgerReading {
     await this.walkCopies(others, search, (entry) =>
       entry.type === 'gap' ? gapsMs.push(entry.timeMs) : unfed.push(entry),
     )
+    const { core, limit } = this.parts
+    const announced = notices.since(this.serverId, sinceMs)
+    // Whether a restore may still run is judged by the clock that has dated it.
+    const offsetMs =
+      this.hasLedger && announced.length > 0 ? await measureOffsetMs(core, this.serverId, limit) : 0
     const sources = {
       ...this.history,
       own: this.own?.runs ?? [],
       wholeSinceMs: this.hasLedger && !isFed ? Number.POSITIVE_INFINITY : gapsMs.reduce(later, 0),
       lines: [...fed, ...unfed],
-      nowMs: this.parts.core.environment.clock.wallMs(),
+      nowMs: core.environment.clock.wallMs() + (offsetMs ?? 0),
     }
-    const unread = unreadAmong(notices.since(this.serverId, sinceMs), sources)
+    const unread = unreadAmong(announced, sources)
     return { fed: isFed ? fed : undefined, unfed, unread }
   }
 

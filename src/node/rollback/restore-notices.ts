@@ -49,12 +49,13 @@ export class RestoreNotices {
 
   /** Returns a test of whether a restore has been announced since this call, even by a member that has left again. */
   watch(): () => boolean {
-    const { environment, view } = this.core
+    const { directory, durableState, environment } = this.core
+    const { gone } = durableState.partitions
     const sinceMs = environment.clock.wallMs()
     const countOf = (server: string) => this.since(server, sinceMs).length
-    const before = new Map(view.knownServers().map((server) => [server, countOf(server)]))
-    return () =>
-      [...before.keys(), ...view.knownServers()].some((server) => countOf(server) > (before.get(server) ?? 0))
+    const names = () => [...directory.all().keys(), ...gone.fenced.keys(), ...gone.retired.keys()]
+    const before = new Map(names().map((server) => [server, countOf(server)]))
+    return () => names().some((server) => countOf(server) > (before.get(server) ?? 0))
   }
 
   /** Records can only be looked up by name, so they are numbered within their day. */

@@ -367,3 +367,16 @@ t.test('a draft is refused if a restore has begun since, although its server has
   await mesh.pass(2_000)
   t.equal(desk.storage('bank').quantity(DIAMOND), 100n)
 })
+
+t.test('a draft is refused if a server has joined, restored and left since', async (t) => {
+  const { announce, desk, giveBack, mesh } = await robbedBank(t)
+  const draft = await mesh.passUntil(new Rollbacks(desk).draft(STEVE, LIMIT))
+  const guest = await mesh.start('guest', { role: 'member', keeper: false, ledger: {} })
+  await mesh.passUntil(guest.ready)
+  await mesh.pass(2_000)
+  await announce(guest)
+  giveBack(guest)
+  await mesh.passUntil(guest.stop({ depart: true }))
+  await mesh.pass(30_000)
+  await t.rejects(mesh.passUntil(draft.run(LIMIT)), { message: /a storage was restored meanwhile/ })
+})
