@@ -267,3 +267,12 @@ function changesOf(tallies: readonly Followed[], { checkpoint }: SaveMark): NetC
     world: worldOfPartition(partition.name),
   }))
 }
+
+/** The corrections that the wanted namespaces of a partition hold for a save. This writes nothing. */
+export function talliedChanges(
+  partition: Partition,
+  mark: SaveMark,
+  isWanted: (namespace: string) => boolean,
+): NetChange[] {
+  return [...changesOf(talliedSince(partition, mark, isWanted), mark)]
+}
